@@ -1,7 +1,5 @@
 """`python -m benchmarks [NAME…]`: compares this checkout's speed with a baseline."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from contextlib import ExitStack

@@ -3,8 +3,6 @@
 Needs Linux, Node.js, Chromium and Firefox.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import time

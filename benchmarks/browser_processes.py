@@ -1,7 +1,5 @@
 """The CPU time and memory of the processes in which Chromium and Firefox run pages. Needs Linux."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

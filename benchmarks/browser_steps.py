@@ -1,7 +1,5 @@
 """What a student waits for in the live steps of a course, and the memory of the tab after several of them."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import closing

@@ -1,7 +1,5 @@
 """The list of benchmarks. A benchmark is a function that returns figures; its name has "-" for the function's "_"."""
 
-from __future__ import annotations
-
 # The last release, with which each row is compared unless `--beside` names another version.
 BASELINE = "0490ebcff"
 # Module → its benchmarks.

@@ -1,7 +1,5 @@
 """The versions of kubesim that can be measured: this checkout, another directory, or a git revision."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

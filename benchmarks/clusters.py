@@ -1,7 +1,5 @@
 """Whole clusters: one large Deployment on many nodes."""
 
-from __future__ import annotations
-
 import os
 
 from benchmarks.measure import Figure, cpu_seconds, resident_megabytes

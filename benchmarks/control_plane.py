@@ -4,8 +4,6 @@ The client writes 500 Nodes and renews their Leases, as kubelets would. Then it 
 and watches until each Pod has a node. The real scheduler and controller manager run without client-side rate limits.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import ssl

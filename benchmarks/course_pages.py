@@ -1,7 +1,5 @@
 """How long a student waits for the pages of `kubesim course open`: at the first start, and after a restart."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import urllib.request

@@ -1,7 +1,5 @@
 """Ten times the size: how many times the CPU time does a command take? And does a long list hold others up?"""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

@@ -3,8 +3,6 @@
 The cluster has no nodes, and its Pods name a scheduler that does not exist, so only the API server works on them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import ssl

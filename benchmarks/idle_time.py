@@ -1,7 +1,5 @@
 """Long spans of virtual time in which little happens besides heartbeats, Lease renewals and passing probes."""
 
-from __future__ import annotations
-
 from benchmarks.measure import Figure, cpu_seconds
 from benchmarks.user import deployment
 from kubesim.api.resources import CRON_JOBS, PODS

@@ -3,8 +3,6 @@
 A false machine's time includes shrinking, and saving the counterexample.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from contextlib import chdir, redirect_stdout

@@ -1,7 +1,5 @@
 """Measures CPU time, wall time and memory, of this process or of another one."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The table of docs/reference/speed.md: which figures it shows, and how it is written."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

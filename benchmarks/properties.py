@@ -3,8 +3,6 @@
 pytest runs the two tests of this file as it runs a user's. Each test counts its examples, in all of its searches.
 """
 
-from __future__ import annotations
-
 import os
 import resource
 import sys

@@ -1,7 +1,5 @@
 """Runs a benchmark beside the baseline, and again for as long as one of its rows is undecided."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Formats results as text for the terminal, and as JSON."""
 
-from __future__ import annotations
-
 import json
 import os
 import platform

@@ -1,7 +1,5 @@
 """The rows of a run, and the rule that decides whether a row has regressed (docs/adr/0052-benchmarks-are-ratios.md)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from enum import Enum

@@ -1,7 +1,5 @@
 """Rewinding the dashboard of a large served cluster in headless Chromium: the time from an input to its paint."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import closing

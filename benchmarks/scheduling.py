@@ -7,8 +7,6 @@ starting, listing and becoming the leader are not counted; Events and conditions
 machine do does not disturb the figure.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import time

@@ -3,8 +3,6 @@
 The CPU time of the busiest process is about what the search takes on an idle machine, and other load changes it little.
 """
 
-from __future__ import annotations
-
 import resource
 from contextlib import redirect_stdout
 from io import StringIO

@@ -1,7 +1,5 @@
 """Large sets of Pods: a controller or plugin that looks at every Pod at each change makes them quadratic."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from functools import partial
 

@@ -1,7 +1,5 @@
 """How long a user waits for a command, as a whole process: a lesson, a start, the help, a query of the cluster."""
 
-from __future__ import annotations
-
 from statistics import median
 
 from benchmarks.measure import Figure, now, resident_megabytes, whole_process

@@ -1,7 +1,5 @@
 """`kubesim step` in a served cluster that is not idle. The figures are the CPU time of the cluster's process."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from benchmarks.measure import Figure

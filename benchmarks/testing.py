@@ -1,7 +1,5 @@
 """What a user's tests cost: one with the fixture `cluster`, and `kubesim test app`."""
 
-from __future__ import annotations
-
 import time
 from statistics import median
 

@@ -1,7 +1,5 @@
 """The cost of a scenario's request: the lookup, kube-proxy's rules, the route and the container."""
 
-from __future__ import annotations
-
 from functools import partial
 from time import process_time
 

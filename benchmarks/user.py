@@ -1,7 +1,5 @@
 """A user of the command line, with a home of their own: for what is measured on whole processes."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import os

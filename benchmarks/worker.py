@@ -1,7 +1,5 @@
 """Runs one of this checkout's benchmarks in a separate process, with the kubesim of any checkout."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -3,8 +3,6 @@
 All parts run, with hollow kubelets. Measured is the CPU time of the only thread.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from time import process_time
 

@@ -1,7 +1,5 @@
 """Single writes, from a client through the store to a watcher, in process."""
 
-from __future__ import annotations
-
 from benchmarks.measure import Figure, cpu_seconds
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import LEASES, NAMESPACES, PODS, SERVICE_ACCOUNTS

@@ -7,8 +7,6 @@ The `cluster` fixture is a complete cluster in virtual time. After each test, ku
 that the informer caches of your controller are up to date.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from pathlib import Path

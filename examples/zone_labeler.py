@@ -4,8 +4,6 @@ It has the structure of any controller. Informers cache the objects, their event
 a worker reconciles each key. The worker reads the current state and never the event, so missed events do not matter.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Stored

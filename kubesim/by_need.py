@@ -12,8 +12,6 @@ Elsewhere, a rarely used module is imported in the function that uses it. tests/
 that a command must not import; `python -X importtime` shows where they are imported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from importlib import import_module
 

@@ -1,7 +1,5 @@
 """The defaults of every cluster, whether a command, a scenario, a test or the browser version creates it."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -1,7 +1,5 @@
 """The optional dependencies ("extras"), and the advice on installing one that is missing."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Sequence

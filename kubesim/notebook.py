@@ -4,8 +4,6 @@ A notebook's thread already runs an event loop, so the cluster's loop runs on a 
 while a call is waiting for it, so the same cells always give the same run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import threading

@@ -3,8 +3,6 @@
 A stored run always replays under today's Kubernetes. Its origin explains a result that differs.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim import KUBERNETES_MINOR, __version__

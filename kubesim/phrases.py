@@ -1,7 +1,5 @@
 """Formats counts, lists and durations, for the messages of all packages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 NAMES_MAX = 3

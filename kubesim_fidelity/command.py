@@ -1,7 +1,5 @@
 """`kubesim fidelity`: replays recordings of a real control plane and counts the matches."""
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from collections.abc import Iterator, Sequence

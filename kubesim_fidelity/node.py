@@ -7,8 +7,6 @@ The replay also reproduces the rest of the recorded setup: the images on the nod
 debug container.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

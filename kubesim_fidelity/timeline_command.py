@@ -1,7 +1,5 @@
 """`kubesim fidelity timeline`: replays scenarios recorded on a real control plane, and compares the changes."""
 
-from __future__ import annotations
-
 import gzip
 import os
 import re

@@ -4,8 +4,6 @@ A cluster always has a next heartbeat, so the loop cannot report such a test as 
 time says so with `@pytest.mark.virtual_deadline(days=8)`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The suite is several runs of pytest, so each process lists its rules in the dire
 run, `python -m tests.recorded_rules` names the rules that are in no list. `make release-check` does both.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator

@@ -9,8 +9,6 @@ examples and the timeout. A test with `@given` needs nothing from this module. A
 `@pytest.mark.property`, and uses `seeded`, `run_state_machine`, `seeds`, `scaled` or `SEED`.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 A test of determinism must not read them: it has to run the lesson itself.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -3,8 +3,6 @@
 From 0.5.0 on, a placeholder of the same length also replaces each certificate or key in a snapshot or a kubeconfig.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

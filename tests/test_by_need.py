@@ -1,7 +1,5 @@
 """Names that a package imports lazily."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.containers import shell

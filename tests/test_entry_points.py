@@ -1,7 +1,5 @@
 """Every entry point has the same cluster, apart from the differences in docs/reference/defaults.md."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

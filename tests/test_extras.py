@@ -1,7 +1,5 @@
 """The advice on installing an extra."""
 
-from __future__ import annotations
-
 import re
 import sys
 import tomllib

@@ -1,7 +1,5 @@
 """The cluster without `async`."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import threading

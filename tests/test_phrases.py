@@ -1,7 +1,5 @@
 """Counts, lists and durations in words."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.phrases import format_duration, join_names

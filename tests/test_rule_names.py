@@ -1,7 +1,5 @@
 """A string that names a rule, or a prefix of rules, matches one that exists. A misspelt one would never apply."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """What decides the examples of a property test. Each run is a separate pytest process."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The house style, as far as a machine can check it."""
 
-from __future__ import annotations
-
 import ast
 import importlib
 import pkgutil

@@ -1,7 +1,5 @@
 """Builds the wheel of this checkout, and installs it into a new environment."""
 
-from __future__ import annotations
-
 import sys
 import sysconfig
 import venv

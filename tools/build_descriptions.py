@@ -4,8 +4,6 @@ They are the words of Kubernetes' authors (Apache License 2.0), which is why the
 `kubectl explain` prints comes from the small file that is made here. Upstream: api/openapi-spec/swagger.json.
 """
 
-from __future__ import annotations
-
 import gzip
 import importlib.util
 import json

@@ -5,8 +5,6 @@
 tools/kubernetes_programs.py finds the programs.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

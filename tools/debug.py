@@ -3,8 +3,6 @@
 python -m tools.debug MODULE:FUNCTION ARGUMENT...
 """
 
-from __future__ import annotations
-
 import os
 import pdb
 import pkgutil

@@ -3,8 +3,6 @@
 python -m tools.default_profiles > kubesim/serve/courses/default_profiles.json
 """
 
-from __future__ import annotations
-
 import json
 
 import click

@@ -1,7 +1,5 @@
 """Generates docs/reference/flags.md from the table of flags: `python -m tools.flag_reference`."""
 
-from __future__ import annotations
-
 import sys
 from itertools import groupby
 from operator import attrgetter

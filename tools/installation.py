@@ -1,7 +1,5 @@
 """Builds the wheel of this checkout, and installs packages into new environments outside the checkout."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -4,8 +4,6 @@ conda-forge lags some releases behind. The environment variable KUBERNETES_PROGR
 take precedence, such as `server/bin` of a release's server archive.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

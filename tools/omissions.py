@@ -1,7 +1,5 @@
 """Writes the table of omissions into docs/reference/differences.md, between its markers: python -m tools.omissions."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubesim.apiserver.omissions.table import OMISSIONS, Omission

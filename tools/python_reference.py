@@ -3,8 +3,6 @@
 python -m tools.python_reference > docs/reference/python.md
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import pkgutil

@@ -10,8 +10,6 @@ Each environment runs its lessons in one process, with its own hash seed and its
 also differ if a run depends on the order of a set, or on an earlier run.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

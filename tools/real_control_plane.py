@@ -1,7 +1,5 @@
 """Starts a real etcd, kube-apiserver, kube-controller-manager and kube-scheduler on loopback, without nodes."""
 
-from __future__ import annotations
-
 import json
 import socket
 import ssl

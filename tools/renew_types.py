@@ -7,8 +7,6 @@ kubesim/api/types` shows what the release has changed, and the tests name what e
 A field that the release adds to the Pod template is marked `later`, so that it does not change the names of Pods.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator

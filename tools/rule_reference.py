@@ -1,7 +1,5 @@
 """Prints docs/reference/rules.md: every rule that a component can give as its reason."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 from itertools import groupby

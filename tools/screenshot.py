@@ -3,8 +3,6 @@
 `make screenshot`, or `python -m tools.screenshot [NAME...]`; needs chromium. A NAME is a key of ANIMATIONS or PICTURES.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import tempfile

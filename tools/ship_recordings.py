@@ -5,8 +5,6 @@
 The first argument describes the cluster. What identifies the machine is removed, and so is what only takes space.
 """
 
-from __future__ import annotations
-
 import gzip
 import sys
 from pathlib import Path

@@ -5,8 +5,6 @@
 The runs must be on this machine and in one sweep, so `--dask` and `--resume` do not work.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -5,8 +5,6 @@
 This version draws the lamp in the terminal. To control a real one, change `shine`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

@@ -6,8 +6,6 @@ A plugin needs only one method: `filter` decides whether a Pod can run on a node
     kubesim start --scheduler-config examples/scheduler/quiet-nodes.yaml
 """
 
-from __future__ import annotations
-
 from kubesim.scheduler.framework.cycle_state import CycleState
 from kubesim.scheduler.framework.interface import NODE_SCORE_MAX, FilterPlugin, ScorePlugin
 from kubesim.scheduler.framework.status import SUCCESS, Status, unresolvable

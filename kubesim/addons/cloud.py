@@ -3,8 +3,6 @@
 Like a cloud-controller-manager, it deletes the Node object of a deleted machine.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

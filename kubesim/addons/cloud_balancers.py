@@ -9,8 +9,6 @@ Upstream: k8s.io/cloud-provider/controllers/service. Left out: health checks, cl
 change of ports or annotations. The backends only cause Events: traffic can enter at any running node.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from kubesim.api.errors import NotFoundError

@@ -10,8 +10,6 @@ Upstream: kubernetes/autoscaler, cluster-autoscaler. Left out: multiple node gro
 to boot, the delays after a failed check or drain.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The rules of the cluster-autoscaler."""
 
-from __future__ import annotations
-
 from kubesim.sim import Effect, Rule
 
 # -- unschedulable Pods -------------------------------------------------------------------------------

@@ -6,8 +6,6 @@ Upstream: cluster-autoscaler/{estimator,simulator}. Left out: the one-hour limit
 annotation value `safe-to-evict: on-completion`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 

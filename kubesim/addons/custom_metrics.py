@@ -7,8 +7,6 @@ Upstream: sigs.k8s.io/custom-metrics-apiserver. Left out: time series, labels of
 single resource for all metrics.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import ApiError, MethodNotSupportedError, NotFoundError
 from kubesim.api.extension import (
     CUSTOM_METRICS_ADAPTER,

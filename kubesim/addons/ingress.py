@@ -12,8 +12,6 @@ Upstream: k8s.io/api/networking/v1/types.go, github.com/kubernetes/ingress-nginx
 out: the admission webhook; most annotations and all ConfigMap entries, which `kubesim.apiserver.omissions.table` lists.
 """
 
-from __future__ import annotations
-
 import asyncio
 from base64 import b64decode
 from collections import Counter

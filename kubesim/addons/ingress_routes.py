@@ -7,8 +7,6 @@ A request that matches no path goes to the `defaultBackend` of the first Ingress
 rules handles all other hosts. With `rewrite-target` or `use-regex`, all paths of the host are regular expressions.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Sequence
 

@@ -6,8 +6,6 @@ see `kubesim.proxy.network`). Without it, the Service stays `<pending>`, as in a
 Upstream: metallb v0.9, as in minikube's addon. Left out: BGP, multiple pools, shared addresses, the speaker Pods.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from ipaddress import IPv4Address, IPv4Network

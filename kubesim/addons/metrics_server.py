@@ -4,8 +4,6 @@ They follow minikube's addon, which however uses port 4443 and a resolution of 6
 The program behind them is `kubesim.cluster.metrics_server`.
 """
 
-from __future__ import annotations
-
 from kubesim.api.extension import (
     METRICS_GROUP,
     METRICS_VERSION,

@@ -10,8 +10,6 @@ Left out: the driver's Pods, snapshots, and node expansion (the file system grow
 deleted even if it is still attached, where a real provisioner waits for the detach.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from kubesim.api.errors import AlreadyExistsError, NotFoundError

@@ -1,7 +1,5 @@
 """A failed connection, HTTP request or DNS lookup: its source, target and status, and the hop at which it failed."""
 
-from __future__ import annotations
-
 import re
 
 import msgspec

@@ -9,8 +9,6 @@ Upstream: crypto/x509/x509_vfy.c of OpenSSL, crypto/x509/verify.go of Go. Left o
 (the clock of a paused cluster is behind), revocation, name constraints, and key usages.
 """
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Reads the conditions in an object's status, and the phase of a Pod."""
 
-from __future__ import annotations
-
 from kubesim.api.services import TERMINAL_PHASES
 from kubesim.api.stored import Object
 

@@ -3,8 +3,6 @@
 `kubesim.apiserver.http.local` implements it in process, and `kubesim.kubectl.remote` over HTTPS.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from io import BytesIO
 from typing import TYPE_CHECKING, NamedTuple, Protocol

@@ -4,8 +4,6 @@ It is checked by the code that imports the Python, opens the file or calls the U
 symbolic link gets past it. See docs/adr/0024.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path

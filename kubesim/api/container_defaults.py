@@ -3,8 +3,6 @@
 Upstream: SetDefaults_Pod in pkg/apis/core/v1/defaults.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 
 

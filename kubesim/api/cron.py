@@ -9,8 +9,6 @@ Time zones come from the package `tzdata`, so that they are the same on every ma
 Upstream: github.com/robfig/cron/v3 (ParseStandard, SpecSchedule.Next), Go's time.LoadLocation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

@@ -6,8 +6,6 @@ derive the same `Resource` rows from the definitions that they watch.
 Upstream: apihelpers in k8s.io/apiextensions-apiserver, version priorities in k8s.io/apimachinery/pkg/version.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

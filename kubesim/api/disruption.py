@@ -3,8 +3,6 @@
 Upstream: k8s.io/component-helpers/apps/poddisruptionbudget.
 """
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 
 ALLOWED = "DisruptionAllowed"

@@ -3,8 +3,6 @@
 Upstream: k8s.io/apimachinery/pkg/util/duration, Go's time.ParseDuration.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubesim.sim.clock import parse_timestamp_ns

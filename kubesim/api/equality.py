@@ -3,8 +3,6 @@
 Upstream: Semantic.DeepEqual in k8s.io/apimachinery/pkg/api/equality.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from kubesim.api import quantity

@@ -12,8 +12,6 @@ TransportError                the apiserver was not reached, or its answer was l
 Upstream: k8s.io/apimachinery/pkg/api/errors.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar, NamedTuple
 
 from kubesim.api.go_text import go_quote

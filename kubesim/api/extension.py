@@ -9,8 +9,6 @@ metrics-server image is served by the single `METRICS_SERVER_ENDPOINT`, whatever
 Upstream: k8s.io/kube-aggregator, k8s.io/metrics.
 """
 
-from __future__ import annotations
-
 from kubesim.api.resources import Resource, find_resource
 
 METRICS_GROUP = "metrics.k8s.io"

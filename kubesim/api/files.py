@@ -4,8 +4,6 @@ A failure is an OSError, so callers report it in the same way as a missing file.
 EOFError or zlib.error.
 """
 
-from __future__ import annotations
-
 import codecs
 import errno
 import gzip

@@ -3,8 +3,6 @@
 Upstream: encoding/json/scanner.go, and the limit of 10,000 levels in sigs.k8s.io/json.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Formats values like Go's %v and %q, as error messages and kubectl's templates do, and parses integers."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -9,8 +9,6 @@ errors for `.inf` and a recursive anchor have other messages.
 Upstream: go.yaml.in/yaml/v2/resolve.go and sigs.k8s.io/yaml.
 """
 
-from __future__ import annotations
-
 import base64
 import math
 import re

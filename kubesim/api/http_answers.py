@@ -7,8 +7,6 @@ status code.
 Upstream: k8s.io/client-go/rest/request.go (transformResponse, newUnstructuredResponseError).
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -3,8 +3,6 @@
 Upstream: k8s.io/client-go/rest/request.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 from urllib.parse import quote

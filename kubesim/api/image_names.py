@@ -4,8 +4,6 @@
 appended; containerd expands it. Upstream: github.com/distribution/reference, k8s.io/kubernetes/pkg/util/parsers.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 

@@ -4,8 +4,6 @@ Hashes, and therefore the names of Pods, depend on these bytes, as do traces and
 msgspec directly. Invalid UTF-8 and unpaired surrogates are rejected, where Go replaces them with U+FFFD.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

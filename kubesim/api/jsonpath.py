@@ -8,8 +8,6 @@ Left out: `*` and `..` do not split a string into bytes, the body of an empty `r
 the first step of its action. Some syntax errors have other messages, and either quote can be escaped in any string.
 """
 
-from __future__ import annotations
-
 import operator
 import re
 from collections.abc import Iterator, Sequence

@@ -3,8 +3,6 @@
 Upstream: X509KeyPair in crypto/tls of Go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.pem import pem_blocks
 
 CERTIFICATE = "CERTIFICATE"

@@ -3,8 +3,6 @@
 Upstream: k8s.io/klog and client-go's tools/record.
 """
 
-from __future__ import annotations
-
 import json
 
 from kubesim.api.stored import Object

@@ -5,8 +5,6 @@ fields, owners, cluster IPs and the ServiceAccount token volume. `manifest_of` k
 node, a claim's volume). `short_manifest_of` also removes the placement and default values.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

@@ -4,8 +4,6 @@ A value is found by its place: a field of a Secret, an argument of a command, th
 is searched, so the output of a program that prints its Secret is not masked. No function changes its argument.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64encode
 from collections.abc import Callable, Mapping

@@ -3,8 +3,6 @@
 A copy shares everything that did not change (copy on write); nothing here is deep.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.stored import Object

@@ -4,8 +4,6 @@ The caller passes the function that finds an owner. It selects the source, such 
 kinds that are followed: a caller that wants the Job of a CronJob's Pod does not find CronJobs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import islice
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 Upstream: encoding/pem of Go.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode, b64encode
 from contextlib import suppress

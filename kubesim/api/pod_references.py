@@ -4,8 +4,6 @@ Upstream: VisitPodSecretNames, VisitPodConfigmapNames and HasAPIObjectReference 
 Left out: the Secrets of network and CSI volumes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, NamedTuple

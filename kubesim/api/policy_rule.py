@@ -3,8 +3,6 @@
 Upstream: pkg/apis/rbac/v1/evaluation_helpers.go, k8s.io/component-helpers/auth/rbac/validation/policy_comparator.go.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 

@@ -9,8 +9,6 @@ Unlike upstream, an exponent above 99 is rejected.
 Upstream: k8s.io/apimachinery/pkg/api/resource/quantity.go.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import NamedTuple

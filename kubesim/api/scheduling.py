@@ -8,8 +8,6 @@ Upstream: k8s.io/component-helpers/{resource,scheduling/corev1}. Only the spec c
 `kubesim.scheduler.resize` handles a resize that is in progress.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 
 from kubesim.api.quantity import milli, value

@@ -8,8 +8,6 @@ Upstream: SelectionPredicate in k8s.io/apiserver/pkg/storage, k8s.io/apimachiner
 ToSelectableFields of each registry strategy.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import lru_cache

@@ -8,8 +8,6 @@ without requirements selects everything; an absent selector is NOTHING and selec
 Upstream: k8s.io/apimachinery/pkg/labels/selector.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple

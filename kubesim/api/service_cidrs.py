@@ -3,8 +3,6 @@
 Upstream: pkg/api/servicecidr. Left out: IPv6.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from ipaddress import IPv4Network
 

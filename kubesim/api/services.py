@@ -1,7 +1,5 @@
 """Helpers for reading Services and their EndpointSlices."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubesim.api.meta import field

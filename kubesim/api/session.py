@@ -7,8 +7,6 @@ stdout, 2 stderr, 3 error, 4 resize. Channel 3 carries the final Status.
 Upstream: k8s.io/apimachinery/pkg/util/remotecommand/constants.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

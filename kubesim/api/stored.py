@@ -7,8 +7,6 @@ Components read an object through views, such as `stored.metadata.labels` and `s
 that mypy catches misspelled fields. `stored.object` is for building the object to write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 

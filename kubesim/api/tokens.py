@@ -7,8 +7,6 @@ the same token for the same seed.
 Upstream: pkg/serviceaccount/jwt.go, with go-jose.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 from base64 import urlsafe_b64decode, urlsafe_b64encode

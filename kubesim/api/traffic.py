@@ -8,8 +8,6 @@ Latency, loss and partitions come from the links between nodes. A lost message g
 deadline.
 """
 
-from __future__ import annotations
-
 from asyncio import CancelledError
 from collections.abc import Callable
 from typing import Any, NamedTuple

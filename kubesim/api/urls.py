@@ -1,7 +1,5 @@
 """The URL of a request that kubesim sends for a user: in a packet trace, in `why`, or as a scenario's traffic."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 from urllib.parse import SplitResult, urlsplit
 

@@ -7,8 +7,6 @@ Upstream's controller would first try the volumes that have fewer access modes t
 Upstream: pkg/controller/volume/persistentvolume/index.go and volume.FindMatchingVolume in component-helpers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 
 from kubesim.api.quantity import parse

@@ -4,8 +4,6 @@ All API traffic goes through a `Transport`: in process without copying, over HTT
 faults. Requests are structured values, which the HTTP adapters translate to and from paths and query strings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, Protocol, cast
 

@@ -4,8 +4,6 @@ A user's template may loop or multiply its output without bound. It gets a fixed
 to its input, so that a simple template still works on a list of any length. Upstream has no such limit.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 BASE_STEPS = 50_000

@@ -3,8 +3,6 @@
 `yaml_parser.py` defines the syntax. libyaml is ten times as fast, so it reads a text first where it is available.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress

@@ -5,8 +5,6 @@ disagree about tabs, `?` and `:` in flow collections, and more. This subclass of
 differences, so that a file means the same on the command line and in the browser version.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -8,8 +8,6 @@ KYAML writes a float below 0.0001 as Python does. Without libyaml, an empty key 
 Upstream: go.yaml.in/yaml/v2 (encode.go, resolve.go, sorter.go), sigs.k8s.io/yaml/kyaml.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

@@ -14,8 +14,6 @@ Left out: OpenID Connect, ABAC, webhooks, authorization by selectors.
 Upstream: k8s.io/apiserver/pkg/{authentication,authorization}, pkg/kubeapiserver/authorizer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import cache
 from typing import NamedTuple, Protocol

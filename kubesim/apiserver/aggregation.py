@@ -9,8 +9,6 @@ servers outside the cluster, and their OpenAPI schemas (a group's document is ge
 Upstream: k8s.io/kube-aggregator.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import NamedTuple

@@ -8,8 +8,6 @@ Upstream: pkg/controlplane/{apiserver,controller}, pkg/registry/{scheduling,rbac
 Left out: APIServices of custom resources, an IPAddress for every Service, the server's identity Lease.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 

@@ -7,8 +7,6 @@ Upstream: pkg/controlplane/controller/{kubernetesservice,defaultservicecidr,clus
 pkg/registry/flowcontrol/ensurer. Left out: undoing changes.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

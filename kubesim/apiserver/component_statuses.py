@@ -7,8 +7,6 @@ Left out: the `details` of a NotFound error.
 Upstream: pkg/registry/core/componentstatus.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import MethodNotSupportedError, NotFoundError
 from kubesim.api.resources import COMPONENT_STATUSES, LEASES, Resource
 from kubesim.api.selection import SelectionPredicate

@@ -10,8 +10,6 @@ Left out: the apiVersion "/v1", "Kind" in upper case, and the details of the err
 Upstream: k8s.io/apimachinery/pkg/{runtime/serializer,conversion}, k8s.io/apiserver/pkg/endpoints/handlers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import cached_property
 from typing import Any

@@ -6,8 +6,6 @@ changes, and returns the same object if nothing changes.
 Upstream: the SetDefaults functions in pkg/apis/GROUP/VERSION/defaults.go, which modify a deep copy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -3,8 +3,6 @@
 Upstream has no counterpart: the real API server only returns the error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

@@ -6,8 +6,6 @@ Left out: queuing and rejecting requests, borrowing between levels, and /debug/a
 Upstream: k8s.io/apiserver/pkg/util/flowcontrol/{rule,apf_controller}.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from math import ceil
 from typing import NamedTuple

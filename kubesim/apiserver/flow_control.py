@@ -5,8 +5,6 @@ They classify requests (`flow_classification.py`), but this server never queues 
 Upstream: k8s.io/apiserver/pkg/apis/flowcontrol/bootstrap.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.stored import Object

@@ -4,8 +4,6 @@ The status is written with an update. Upstream uses server-side apply, which sho
 Upstream: k8s.io/apiserver/pkg/util/flowcontrol/apf_controller.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from kubesim.api.errors import ApiError, ConflictError, NotFoundError

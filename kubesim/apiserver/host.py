@@ -3,8 +3,6 @@
 Upstream: GenericAPIServer in k8s.io/apiserver/pkg/server.
 """
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from kubesim.api.schema import Schema

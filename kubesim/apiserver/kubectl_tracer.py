@@ -5,8 +5,6 @@ client, so only the latest watch is traced, and no list while that watch is open
 Upstream has no counterpart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 Upstream: pkg/kubelet/client/kubelet_client.go and the dialers of k8s.io/apimachinery/pkg/util/net.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from urllib.parse import urlencode

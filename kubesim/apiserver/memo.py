@@ -1,7 +1,5 @@
 """A cache of limited size, which drops the oldest entry first."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 
 

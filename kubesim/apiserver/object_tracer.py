@@ -4,8 +4,6 @@ They come from the watch cache, because another watch would change the timing of
 only the keys, and which of them have changed. Upstream has no counterpart.
 """
 
-from __future__ import annotations
-
 from kubesim.api.dependency_records import NETWORK_KINDS, REFERENCED_KINDS, REFERENCED_OBJECTS
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.watch_cache import WatchCache

@@ -7,8 +7,6 @@ follows the objects that each rejection depends on, and reports the rejection as
 Upstream has no counterpart; the closest is the audit log.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -4,8 +4,6 @@ A request has a `RequestProgress` only while a recording or a viewer needs it; s
 Upstream has no counterpart; the closest are audit annotations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from enum import StrEnum
 from itertools import islice

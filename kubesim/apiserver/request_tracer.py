@@ -8,8 +8,6 @@ Routine requests are left out unless they are forbidden: the reads of components
 Upstream has no counterpart; the closest is the audit log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any
 

@@ -9,8 +9,6 @@ review returns its spec, which upstream clears.
 Upstream: pkg/registry/{authorization,authentication}, pkg/apis/authorization/validation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

@@ -3,8 +3,6 @@
 Upstream builds the same table in k8s.io/apiserver/pkg/endpoints/installer.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import lru_cache
 

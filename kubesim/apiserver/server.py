@@ -11,8 +11,6 @@ Left out: the `details` of routing errors.
 Upstream: k8s.io/apiserver/pkg/server, pkg/controlplane.
 """
 
-from __future__ import annotations
-
 import asyncio
 import functools
 from collections.abc import Callable, Collection, Coroutine, Iterable, Iterator, Sequence

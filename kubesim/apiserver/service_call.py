@@ -5,8 +5,6 @@ server dials the Service's ClusterIP instead, and kube-proxy chooses the endpoin
 Upstream: k8s.io/apiserver/pkg/util/webhook/serviceresolver.go, pkg/util/proxy.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.resources import ENDPOINT_SLICES

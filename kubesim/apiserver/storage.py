@@ -14,8 +14,6 @@ minute share one lease, whose TTL is a minute longer. When it expires, etcd dele
 Left out: encryption, protobuf. Upstream: k8s.io/apiserver/pkg/storage/etcd3.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Awaitable, Callable
 from typing import Any

@@ -3,8 +3,6 @@
 Upstream: NewTokenBucketRateLimiter in k8s.io/client-go/util/flowcontrol.
 """
 
-from __future__ import annotations
-
 from kubesim.sim import Clock
 
 

@@ -15,8 +15,6 @@ Left out: 429 responses during a relist, the last bookmark before a watch times 
 Upstream: k8s.io/apiserver/pkg/storage/cacher.
 """
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect_left
 from collections import deque

@@ -6,8 +6,6 @@ halves again when the writes slow down. kubesim keeps more changes for its own c
 Upstream: watch_cache_history.go in k8s.io/apiserver/pkg/storage/cacher.
 """
 
-from __future__ import annotations
-
 from collections import deque
 
 CAPACITY_MIN = 100

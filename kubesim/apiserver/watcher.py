@@ -9,8 +9,6 @@ the last resourceVersion that it saw.
 Upstream: cacheWatcher in k8s.io/apiserver/pkg/storage/cacher.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 

@@ -4,8 +4,6 @@ These commands call `ask` and block for the response, which the browser's single
 without a stored response aborts the command, and `kubesim.site.browser.terminal` runs it again with that response.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping, Sequence

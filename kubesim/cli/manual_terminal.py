@@ -1,7 +1,5 @@
 """Formats a page of the manual for a terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import click

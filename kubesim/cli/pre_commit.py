@@ -3,8 +3,6 @@
 python -m kubesim.cli.pre_commit scenario|exercise [--strict] [--allow-scripts] FILE…
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 python -m kubesim.cli.reference > docs/reference/cli.md
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 import textwrap

@@ -1,7 +1,5 @@
 """`kubesim version`."""
 
-from __future__ import annotations
-
 import click
 
 from kubesim import KUBERNETES_VERSION, __version__

@@ -3,8 +3,6 @@
 Upstream: WriteEscaped in k8s.io/cli-runtime/pkg/printers/terminal.go.
 """
 
-from __future__ import annotations
-
 CARETS = {code: f"^{chr(code ^ 64)}" for code in (*range(32), 127) if chr(code) not in "\t\n"}  # An escape is `^[`.
 CARETS |= dict.fromkeys(range(128, 160), "^?")
 # Bidirectional control characters can change the displayed order of a line. Arabic and Hebrew text works without them.

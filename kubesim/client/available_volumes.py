@@ -6,8 +6,6 @@ rules of matching are in `kubesim.api.volume_match`.
 Upstream: pkg/controller/volume/persistentvolume/index.go, which groups by access modes only.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from heapq import merge

@@ -9,8 +9,6 @@ A server that fails the load balancer's health check is used only if no other ca
 Left out: the load balancer as a separate host that can fail.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Container, Mapping
 

@@ -6,8 +6,6 @@ read them with `stored.view(Pod)`, and modify only a copy of `stored.object`.
 Upstream: k8s.io/client-go/dynamic.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, NamedTuple
 

@@ -3,8 +3,6 @@
 This is not part of a real client. It emits nothing unless `trace.details` asks for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from typing import Any

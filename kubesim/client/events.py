@@ -11,8 +11,6 @@ occurrence. The series keeps the first message.
 Upstream: k8s.io/client-go/tools/record and tools/events.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Iterator

@@ -10,8 +10,6 @@ Each event goes through three steps:
 Upstream: k8s.io/client-go/tools/record/events_cache.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from typing import NamedTuple
 

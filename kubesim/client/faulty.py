@@ -5,8 +5,6 @@ test whether a controller handles a write that succeeded although its response w
 or a Hypothesis test can generate them.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from enum import Enum

@@ -5,8 +5,6 @@ While it is closed, a user can inspect and change the cluster without any contro
 from outside always pass: only tasks of a simulated process (`kubesim.sim.network.LIFE`) are held.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

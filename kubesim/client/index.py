@@ -3,8 +3,6 @@
 Upstream: k8s.io/client-go/tools/cache/thread_safe_store.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 
 from kubesim.api.meta import controller_of

@@ -12,8 +12,6 @@ Upstream: k8s.io/client-go/tools/cache/shared_informer.go. Left out: resync. A r
 resourceVersion are unchanged, even if a restored etcd has reused that resourceVersion.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Applies the exact latencies of `sim.network.latencies` to a component's watch events and writes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.wire import BOOKMARK, Request, WatchEvent

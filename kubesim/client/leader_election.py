@@ -11,8 +11,6 @@ Upstream: k8s.io/client-go/tools/leaderelection. A real component exits when it 
 leader recreates a deleted Lease.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Awaitable, Callable

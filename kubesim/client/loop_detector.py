@@ -10,8 +10,6 @@ So the writes of a loop wait even if its client has no rate limit, like a user's
   The subject of the loop is that object.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import NamedTuple
 

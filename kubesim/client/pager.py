@@ -3,8 +3,6 @@
 Upstream: k8s.io/client-go/tools/pager.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import ExpiredError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Stored

@@ -5,8 +5,6 @@ result is cached until a group is added or removed. This helps controllers that 
 Upstream has a similar index for the HorizontalPodAutoscaler: pkg/controller/util/selectors (BiMultimap).
 """
 
-from __future__ import annotations
-
 from kubesim.api.selectors import Selector
 from kubesim.api.stored import Stored
 from kubesim.client.informer import Informer

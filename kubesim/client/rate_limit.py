@@ -5,8 +5,6 @@ token bucket (10 per second, burst 100).
 Upstream: k8s.io/client-go/util/workqueue/default_rate_limiters.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Protocol
 

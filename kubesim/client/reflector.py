@@ -9,8 +9,6 @@ Upstream also lists again after a connection times out or a watch ends immediate
 any state that is not older than the cache.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress

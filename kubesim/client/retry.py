@@ -4,8 +4,6 @@ Left out: the jitter of the delays.
 Upstream: k8s.io/client-go/util/retry.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 

@@ -5,8 +5,6 @@ loop wait (see `loop_detector`). A client that repeats one request without ever 
 Left out: Events and Leases are never limited. Upstream: tryThrottle in k8s.io/client-go/rest/request.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextvars import ContextVar

@@ -5,8 +5,6 @@ Only the existence of a file is checked, and that a kubeconfig is not empty. Its
 Upstream: staging/src/k8s.io/client-go/tools/clientcmd/loader.go, cmd/kube-proxy/app/options.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import pairwise
 from pathlib import PurePosixPath

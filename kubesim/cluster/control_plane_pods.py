@@ -13,8 +13,6 @@ with a notice in the Pod's log and in the shell that edited them.
 Upstream: cmd/kubeadm/app/phases/controlplane/manifests.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """The credentials of the cluster's administrator, of its controllers and of its Pod network."""
 
-from __future__ import annotations
-
 from kubesim.api.wire import ClientCertificate
 
 ADMIN = ClientCertificate("kubernetes-admin", ("system:masters",))

@@ -3,8 +3,6 @@
 The provisioner starts at the first PersistentVolumeClaim, so that a run without one does not pay for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Protocol

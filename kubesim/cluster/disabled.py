@@ -1,7 +1,5 @@
 """Checks the names in `SimCluster(without=...)`, so that a misspelt one does not leave its component running."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from difflib import get_close_matches
 

@@ -1,7 +1,5 @@
 """What a stored run needs beside `EARLIER_DEFAULTS` to replay as it was recorded."""
 
-from __future__ import annotations
-
 from kubesim.apiserver.admission.plugin import Attributes
 from kubesim.apiserver.admission.service_account import ServiceAccount
 from kubesim.cluster.sim_cluster import SimCluster

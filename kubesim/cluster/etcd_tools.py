@@ -4,8 +4,6 @@ Since etcd 3.6, only etcdctl saves snapshots and only etcdutl reads them. `contr
 restored data directory. Upstream: etcdctl/ctlv3/command and etcdutl/etcdutl of etcd.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Sequence
 from functools import partial

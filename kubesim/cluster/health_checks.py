@@ -5,8 +5,6 @@ interval and the number of failures are HAProxy's defaults. Only a network fault
 another passes, so there are no checks without one.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """When a cluster's idle time must not be skipped: a heartbeat has side effects, or a polled metric changes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 

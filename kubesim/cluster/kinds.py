@@ -1,7 +1,5 @@
 """Checks the arguments of a read: the name of a kind or an owner, and the fields and values of a status."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress

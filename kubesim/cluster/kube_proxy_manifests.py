@@ -6,8 +6,6 @@ joins the cluster would run the real image, which changes the iptables rules of 
 Upstream: cmd/kubeadm/app/phases/addons/proxy.
 """
 
-from __future__ import annotations
-
 from kubesim import KUBERNETES_VERSION
 from kubesim.api.stored import Object
 from kubesim.proxy.config import CLUSTER_CIDR

@@ -5,8 +5,6 @@ When a node boots, the process starts at once, and stops only if no container fo
 leaves its Pod running (docs/adr/0071-system-pods-represent-components.md).
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 

@@ -10,8 +10,6 @@ Upstream: sigs.k8s.io/metrics-server. Left out: usage history, network and disk 
 metrics for a container that is less than 10 s old.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 `systemctl` starts and stops the kubelet, which also watches /etc/kubernetes/manifests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

@@ -6,8 +6,6 @@ Changes are published only at the end of an instant. Until then, reads come from
 request and schedules nothing, so the run is the same with and without them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Protocol

@@ -1,7 +1,5 @@
 """Decides whether an object of any kind is ready, for `all_ready` and `count`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

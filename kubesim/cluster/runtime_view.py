@@ -1,7 +1,5 @@
 """Lets the container runtimes read API objects, where a simulated program lacks a real one's configuration or watch."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Predicts from a manifest whether a cluster would replace a container's program with a placeholder server."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """Container behaviours: frozen structs that scenarios and annotations specify as JSON."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 import msgspec

@@ -3,8 +3,6 @@
 A scenario has only the former. The annotation `kubesim.dev/behavior` accepts both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 The address comes from the server's arguments. nginx and Redis also read it from their configuration files.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

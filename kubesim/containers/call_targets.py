@@ -1,7 +1,5 @@
 """The entries of a behaviour's `calls`: a URL, or `NAME:PORT`."""
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 Each call sends a GET. A program that does not speak HTTP only accepts the connection, which counts as a success.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Sequence
 
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOOP_DETECTED, LOST, HttpCall

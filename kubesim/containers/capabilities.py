@@ -3,8 +3,6 @@
 The default capabilities are containerd's (pkg/oci/spec.go), and their numbers are from linux/capability.h.
 """
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 
 ALL = """CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP LINUX_IMMUTABLE NET_BIND_SERVICE

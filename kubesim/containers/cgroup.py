@@ -5,8 +5,6 @@ Upstream: MilliCPUToQuota and MilliCPUToShares in pkg/kubelet/cm, ConvertCPUShar
 github.com/opencontainers/cgroups.
 """
 
-from __future__ import annotations
-
 from math import ceil, log2
 
 from kubesim.api.quantity import milli

@@ -5,8 +5,6 @@ This module also parses the arguments of the load generators that lessons use: `
 (polinux/stress, stress-ng) and `-cpus 2 -mem-total 250Mi` (vish/stress).
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from functools import lru_cache

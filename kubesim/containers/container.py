@@ -4,8 +4,6 @@ Only the node's container runtime changes it. Upstream: ContainerStatus in
 k8s.io/cri-api/pkg/apis/runtime/v1/api.proto.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from enum import Enum
 from typing import Protocol

@@ -15,8 +15,6 @@ Upstream: github.com/coredns/coredns, plugin.cfg and plugin/rewrite/name.go. Lef
 options, and `answer` rules: an answer always has the queried name.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 If that command is process 1, the container terminates, and the server with it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 Replies and the kubelet's decisions record these facts for `kubesim why`. Upstream has no counterpart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from kubesim.api.traffic import TCP

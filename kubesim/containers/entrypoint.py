@@ -5,8 +5,6 @@
 Upstream: WithProcessArgs in containerd's internal/cri/opts.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import lru_cache

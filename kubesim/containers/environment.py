@@ -1,7 +1,5 @@
 """The environment of a process in a container: variables, files, user and DNS configuration."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The HTTP request and response of a simulated web server."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

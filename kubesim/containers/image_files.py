@@ -1,7 +1,5 @@
 """The files of an image that users typically inspect: directories, web pages and configuration."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Mapping
 from functools import lru_cache

@@ -3,8 +3,6 @@
 Every probe and every request needs one, so a container resolves that of each port once.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 
 from kubesim.containers.container import Container

@@ -4,8 +4,6 @@ All programs of official images are known. For other well-known images only the 
 assumed to contain any program. Upstream: opencontainers/runc's libcontainer (the error messages).
 """
 
-from __future__ import annotations
-
 from kubesim.containers.known_images import KnownImage
 
 FOLDERS = ("/bin", "/usr/bin", "/sbin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin", "/busybox")

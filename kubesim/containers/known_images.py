@@ -9,8 +9,6 @@ Sizes are the rounded compressed sizes that a kubelet with containerd reports fo
 those of an idle program.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import lru_cache

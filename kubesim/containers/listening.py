@@ -6,8 +6,6 @@ program is assumed to listen on the ports that its Pod declares or probes, or el
 Services. Shells, `sleep` and similar tools do not listen, and a script's ports open when it starts its server.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import lru_cache

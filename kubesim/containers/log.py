@@ -7,8 +7,6 @@ number of steps; `runtime/catch_up.py` computes the rest of a longer backlog. Th
 Upstream: pkg/kubelet/logs/container_log_manager.go, staging/src/k8s.io/cri-client/pkg/logs/logs.go.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 

@@ -4,8 +4,6 @@ A server logs every request. An object for each line would take three times the 
 lines is kept in one buffer.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Iterable, Iterator
 from itertools import pairwise

@@ -3,8 +3,6 @@
 Upstream: ensureHostsFile in pkg/kubelet/kubelet_pods.go, pkg/kubelet/network/dns.
 """
 
-from __future__ import annotations
-
 from kubesim.containers.environment import ContainerEnvironment
 
 LOCAL = (

@@ -7,8 +7,6 @@ Upstream: ngx_http_core_module.c, ngx_http_ssl_module.c.
 Not supported: `rewrite`, `if`, load balancing in `upstream` (the first server is used), caches, client certificates.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -3,8 +3,6 @@
 Upstream: ngx_conf_file.c.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Iterator, Sequence

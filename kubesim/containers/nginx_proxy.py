@@ -1,7 +1,5 @@
 """nginx's `proxy_pass`: forwards a request over the Pod network. Upstream: ngx_http_proxy_module.c."""
 
-from __future__ import annotations
-
 from kubesim.api.traffic import ANSWERED, LOST, HttpCall
 from kubesim.containers.environment import ContainerEnvironment
 from kubesim.containers.http_message import HttpAnswer, HttpRequest

@@ -3,8 +3,6 @@
 Upstream: ngx_http_upstream.c, ngx_http_upstream_round_robin.c.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Generator, Iterator
 

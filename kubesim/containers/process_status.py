@@ -1,7 +1,5 @@
 """The user, groups and capabilities of a container's processes, and the files in /proc that show them."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Collection
 

@@ -4,8 +4,6 @@ The same program can therefore run in two ways. `exec` runs it as virtual time p
 runs lazily, when its log is read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Generator, Sequence
 from typing import NamedTuple, NoReturn
 

@@ -6,8 +6,6 @@ master.
 Upstream: redis.io/docs/latest/commands. Any other command gets a notice. Not simulated: key eviction.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Runs the script of a container again after its cluster was suspended. See docs/adr/0053."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from kubesim.containers.environment import Folder

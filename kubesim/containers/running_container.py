@@ -3,8 +3,6 @@
 This state is created lazily, when logs, exec, attach or a connection first need it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Sequence
 from functools import partial
 from hashlib import sha256

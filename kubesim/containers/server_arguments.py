@@ -3,8 +3,6 @@
 Every probe and every request needs these, so a container parses them once.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 
 from kubesim.containers.bind_addresses import binds_to_loopback

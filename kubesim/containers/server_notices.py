@@ -1,7 +1,5 @@
 """The notices of programs and servers that are simulated only in part, or not at all."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

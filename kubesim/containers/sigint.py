@@ -5,8 +5,6 @@ one, and so does Python. Busybox ash and bash exec the last command of a script;
 Upstream: pid_namespaces(7), ISIG in termios(3).
 """
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

@@ -8,8 +8,6 @@ image to have one.
 Upstream: pid_namespaces(7), `trap` in POSIX.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Mapping, Sequence

@@ -4,8 +4,6 @@ A program yields `Lookup` or `Dial` (`program.py`). Its runner sends the request
 endpoint `net/NODE`, and stores the result. Upstream: getaddrinfo(3) and connect(2).
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import Protocol
 

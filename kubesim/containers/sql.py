@@ -6,8 +6,6 @@ that is not simulated only gets a notice. Client and server exchange JSON instea
 Not supported: privileges, multi-statement transactions, replication.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Callable, Generator

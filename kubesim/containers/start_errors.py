@@ -5,8 +5,6 @@ requirements of each server are in its row (`demands`).
 Upstream: opencontainers/runc's libcontainer (rootfs_linux.go, init_linux.go).
 """
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Mapping
 from itertools import accumulate

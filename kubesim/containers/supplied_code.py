@@ -4,8 +4,6 @@ If kubesim does not run such code and assumes exit code 0, the run has a doubt (
 of the image is not supplied code, because kubesim never has its text.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import pairwise

@@ -6,8 +6,6 @@ disconnects after writing to a pipe, the program still processes that input, as 
 Not supported: window sizes, raw mode, Ctrl-Z.
 """
 
-from __future__ import annotations
-
 import asyncio
 import posixpath
 import re

@@ -5,8 +5,6 @@ request, and as a conversion webhook it changes only the apiVersion. This lets a
 its webhooks.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubesim.api import json_codec

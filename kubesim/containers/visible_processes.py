@@ -1,7 +1,5 @@
 """The main processes of the containers in a PID namespace, as `ps` and /proc show them."""
 
-from __future__ import annotations
-
 from kubesim.containers.container import Container
 from kubesim.containers.entrypoint import main_command
 from kubesim.containers.environment import File, ProcessInfo

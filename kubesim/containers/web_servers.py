@@ -4,8 +4,6 @@ A request is served immediately and logged in the real program's format. Some se
 from their arguments: `http-echo -text=apple`, `python -m http.server 8000`.
 """
 
-from __future__ import annotations
-
 import json
 import posixpath
 import re

@@ -19,8 +19,6 @@ real clocks or other sources of randomness: `seconds` is the time since the star
 generator.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import TYPE_CHECKING, ClassVar
 

@@ -6,8 +6,6 @@ Left out: upstream writes the status with server-side apply, as the field manage
 Upstream: pkg/controller/validatingadmissionpolicystatus.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import ConflictError, NotFoundError
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import VALIDATING_POLICIES

@@ -1,7 +1,5 @@
 """Names the objects that a controller is waiting for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import islice
 

@@ -4,8 +4,6 @@ This is how a ClusterRole with the right label adds permissions to the built-in 
 Upstream: pkg/controller/clusterroleaggregation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.resources import CLUSTER_ROLES

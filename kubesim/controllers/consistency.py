@@ -6,8 +6,6 @@ be stale too.
 Upstream: pkg/controller/util/consistency.
 """
 
-from __future__ import annotations
-
 from kubesim.api.stored import Stored
 from kubesim.client.informer import Informer
 from kubesim.controllers.controller import StaleCacheError

@@ -6,8 +6,6 @@ harm. A key whose sync fails is retried with exponential backoff, from 5 ms to 1
 Upstream: Run, worker and processNextWorkItem in every package of pkg/controller.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import ClassVar

@@ -13,8 +13,6 @@ longer exists is not an error.
 Upstream: pkg/controller/history, and getPatch in pkg/controller/{statefulset,daemon}.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -8,8 +8,6 @@ stopped because the name of its Job was taken. A Job is deleted with a precondit
 Upstream: pkg/controller/cronjob/cronjob_controllerv2.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The rules of the CronJob controller."""
 
-from __future__ import annotations
-
 from kubesim.sim import Effect, Rule
 
 NEXT_RUN = Rule(

@@ -4,8 +4,6 @@ If several scheduled times were missed, only the most recent one gets a Job.
 Upstream: pkg/controller/cronjob/utils.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 

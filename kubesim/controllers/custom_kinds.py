@@ -4,8 +4,6 @@ Upstream polls the discovery API every 30 s. Here an informer on CustomResourceD
 Upstream: GetDeletableResources in pkg/controller/garbagecollector, and discovery in the namespace controller.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import chain
 

@@ -9,8 +9,6 @@ again, and its DisruptionTarget condition is reset to False.
 Upstream: pkg/controller/disruption.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from kubesim.api.disruption import SYNC_FAILED, with_condition

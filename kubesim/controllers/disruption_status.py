@@ -3,8 +3,6 @@
 Upstream: pkg/controller/disruption/disruption.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 import msgspec

@@ -7,8 +7,6 @@ for example because a watch event was lost, expires after five minutes.
 Upstream: UIDTrackingControllerExpectations in pkg/controller/controller_utils.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 EXPECTATIONS_TIMEOUT_SECONDS = 300.0

@@ -14,8 +14,6 @@ owner references, and reads an owner again whenever it loses a blocking dependen
 Upstream: pkg/controller/garbagecollector.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The rules of the garbage collector."""
 
-from __future__ import annotations
-
 from kubesim.sim import Effect, Rule
 
 OWNER_GONE = Rule(

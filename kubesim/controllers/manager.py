@@ -8,8 +8,6 @@ Left out: the flags that select controllers, and most of those that tune them.
 Upstream: cmd/kube-controller-manager/app.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from kubesim.api.tokens import Trust, virtual_trust

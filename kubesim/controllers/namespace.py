@@ -8,8 +8,6 @@ Left out: deleting the objects of extension API servers.
 Upstream: pkg/controller/namespace.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 

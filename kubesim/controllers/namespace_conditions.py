@@ -3,8 +3,6 @@
 Upstream: status_condition_utils.go in pkg/controller/namespace/deletion.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from kubesim.api.meta import with_fields

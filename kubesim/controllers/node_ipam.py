@@ -9,8 +9,6 @@ Left out: IPv6 and other mask sizes. Upstream tries a patch three times at once,
 Upstream: pkg/controller/nodeipam/ipam/range_allocator.go.
 """
 
-from __future__ import annotations
-
 from itertools import chain
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError

@@ -5,8 +5,6 @@ not flap when the cluster size hovers around a boundary. An existing node gets a
 Upstream: pkg/controller/ttl.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.errors import NotFoundError

@@ -4,8 +4,6 @@ A real controller creates 20 Pods per second, so a user who typed too many digit
 Simulated requests take no time, so without this limit the Pods would fill the memory first.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from kubesim.client.throttle import CONTROLLER_RATE_LIMIT

@@ -9,8 +9,6 @@ cluster-scoped or in the dependent's namespace. An invalid reference must never 
 Upstream: graph.go and graph_builder.go in pkg/controller/garbagecollector.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

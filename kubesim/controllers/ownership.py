@@ -6,8 +6,6 @@ server, because the cache may still contain an owner that has just been deleted.
 Upstream: pkg/controller/controller_ref_manager.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 Upstream: UpdatePodCondition in pkg/api/v1/pod, and PatchPodStatus in pkg/util/pod.
 """
 
-from __future__ import annotations
-
 from kubesim.api.meta import with_fields
 from kubesim.api.services import DISRUPTION_TARGET
 from kubesim.api.stored import Object, Stored

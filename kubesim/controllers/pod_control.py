@@ -4,8 +4,6 @@ Left out: parallel requests. The Pods of a batch are created or deleted one afte
 Upstream: RealPodControl in pkg/controller/controller_utils.go, and slowStartBatch in pkg/controller/replicaset.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 

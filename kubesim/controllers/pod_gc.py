@@ -13,8 +13,6 @@ Pod that only finalizers keep.
 Upstream: pkg/controller/podgc.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError

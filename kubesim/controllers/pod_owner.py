@@ -11,8 +11,6 @@ always enqueued. Upstream enqueues an old ReplicaSet only if the labels have cha
 Upstream: addPod, updatePod and deletePod in pkg/controller/{replicaset,daemon,statefulset}.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kubesim.api.errors import ApiError, TransportError

@@ -5,8 +5,6 @@ every Pod, a rollout would take quadratic time. So these controllers keep an ind
 with the changes. Upstream lists all Pods in every sync.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from typing import NamedTuple
 

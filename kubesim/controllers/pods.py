@@ -3,8 +3,6 @@
 Upstream: pkg/api/v1/pod, and IsPodActive and IsPodTerminating in pkg/controller/controller_utils.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubesim.api.resources import PODS

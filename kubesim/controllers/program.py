@@ -4,8 +4,6 @@ In a real cluster a provisioner, a resizer or an autoscaler runs as a Deployment
 component on the control plane machine, which can be crashed or partitioned and uses only its client.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from kubesim.api.tokens import Trust

@@ -3,8 +3,6 @@
 A real controller waits in the same way, and only logs it. Upstream: tryThrottle in k8s.io/client-go/rest/request.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.client.throttle import ON_THROTTLED, RateLimit

@@ -3,8 +3,6 @@
 This is not part of a real controller, and it runs only while a recording or a dashboard wants it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextvars import ContextVar
 from itertools import islice

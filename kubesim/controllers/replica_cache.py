@@ -4,8 +4,6 @@ Every Pod event causes a sync, and every sync reads all Pods of the ReplicaSet. 
 once per revision of that Pod, and the selector is parsed once per generation of the ReplicaSet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from typing import NamedTuple
 

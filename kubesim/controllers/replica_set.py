@@ -10,8 +10,6 @@ calculates the status.
 Upstream: pkg/controller/replicaset/replica_set.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import ClassVar
 

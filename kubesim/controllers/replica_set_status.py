@@ -3,8 +3,6 @@
 Upstream: calculateStatus in pkg/controller/replicaset/replica_set_utils.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import msgspec

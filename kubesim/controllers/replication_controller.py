@@ -8,8 +8,6 @@ for the cache, like a ReplicaSet.
 Upstream: pkg/controller/replication.
 """
 
-from __future__ import annotations
-
 from kubesim.api.resources import REPLICATION_CONTROLLERS
 from kubesim.api.stored import Stored
 from kubesim.api.views import LabelSelector, PodTemplateSpec, ReplicaSetSpec, ReplicationController, deref

@@ -7,8 +7,6 @@ from the API server, not from the caches. If such a list fails, the whole status
 Upstream: pkg/controller/resourcequota.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 

@@ -7,8 +7,6 @@ Left out: IPAddress objects. The controller reads the addresses from the Service
 Upstream: pkg/controller/servicecidrs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from ipaddress import IPv4Address
 

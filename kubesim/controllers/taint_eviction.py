@@ -10,8 +10,6 @@ upstream, it checks the UID, so it never deletes a new Pod with the same name th
 Upstream: pkg/controller/tainteviction.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import nullcontext
 from typing import NamedTuple

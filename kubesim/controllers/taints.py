@@ -6,8 +6,6 @@ Upstream: pkg/util/taints, k8s.io/component-helpers/scheduling/corev1, and the t
 pkg/controller/nodelifecycle/node_lifecycle_controller.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

@@ -8,8 +8,6 @@ a precondition on the resourceVersion, while upstream checks only the UID.
 Upstream: pkg/controller/ttlafterfinished.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import NotFoundError
 from kubesim.api.resources import JOBS
 from kubesim.api.stored import Stored

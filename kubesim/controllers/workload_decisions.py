@@ -1,7 +1,5 @@
 """Types and helpers that the workload controllers share to record their decisions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Looks up the workloads and Services among an application's objects, before they are installed."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

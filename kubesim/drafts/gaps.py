@@ -1,7 +1,5 @@
 """Explains why the requests of a draft do not reach a workload, and how to connect it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Finds the Services that are hosts in the variables and arguments of a workload. Mounted files are not read."""
 
-from __future__ import annotations
-
 import base64
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Drafts a lesson in which the node of an application's database fails, or else the node of its last tier."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The text of a lesson on node failure. It has three endings, of which the observed outage selects one."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -1,7 +1,5 @@
 """Lets the nodes of a draft run the images that the user builds, which no registry has."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.image_names import default_pull_policy, is_valid_image

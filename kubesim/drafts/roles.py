@@ -1,7 +1,5 @@
 """Classifies a workload by its program, to choose the entry of a lesson and the node that fails."""
 
-from __future__ import annotations
-
 import re
 from enum import Enum, auto
 

@@ -1,7 +1,5 @@
 """Drafts an experiment in which HorizontalPodAutoscalers scale an application's tiers under a wave of requests."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The part that all drafts share: the manifest that installs an application, and a cluster that fits it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import NamedTuple

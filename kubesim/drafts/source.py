@@ -1,7 +1,5 @@
 """Reads an application from a Compose file, or from a file or a directory of manifests."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

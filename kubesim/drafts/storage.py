@@ -1,7 +1,5 @@
 """Finds out where a database or a cache keeps its files, and so whether a new Pod has them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import Enum, auto
 

@@ -3,8 +3,6 @@
 It runs the application, disconnects one workload at a time, and sends requests.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import re

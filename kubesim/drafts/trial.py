@@ -1,7 +1,5 @@
 """Runs drafts from a temporary directory."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from functools import partial

@@ -1,7 +1,5 @@
 """Decides the calls of a draft, and records why a workload does not call another one that it refers to."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from enum import Enum, auto

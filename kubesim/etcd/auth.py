@@ -6,8 +6,6 @@ derived from the current state. Of two concurrent changes the second is rejected
 Upstream: server/auth/{store,range_perm_cache}.go, which logs individual changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

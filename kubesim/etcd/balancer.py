@@ -12,8 +12,6 @@ Upstream: client/v3/{client,watch,retry_interceptor}.go. That client sends its r
 turn, and reports a watch that has lost its leader to the caller.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Upstream: go.etcd.io/etcd/client/v3.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Protocol
 

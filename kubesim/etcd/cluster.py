@@ -9,8 +9,6 @@ member with a corrupt disk does not start. A member with a wiped disk has lost i
 under a new ID: a configuration change removes the old ID and adds the new one.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from contextlib import suppress

@@ -7,8 +7,6 @@ nor their watch events are sent before the fsync completes.
 Upstream: server/etcdserver/raft.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any

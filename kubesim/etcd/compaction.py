@@ -10,8 +10,6 @@ complete when the call returns.
 Upstream: server/storage/mvcc/kvstore_compaction.go.
 """
 
-from __future__ import annotations
-
 from kubesim.etcd.messages import KeyValue
 from kubesim.etcd.revision_log import RevisionLog
 from kubesim.etcd.tree_index import TreeIndex

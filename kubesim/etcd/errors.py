@@ -21,8 +21,6 @@ EtcdError
 Upstream: api/v3rpc/rpctypes/error.go. `code` and `reason` are the gRPC status.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 

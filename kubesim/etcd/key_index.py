@@ -12,8 +12,6 @@ themselves, and a tombstone is a KeyValue with version 0. So one flat list is en
 Upstream: server/storage/mvcc/key_index.go.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from operator import attrgetter
 

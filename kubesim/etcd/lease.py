@@ -11,8 +11,6 @@ After a crash or a leader change, every lease gets its full TTL again.
 Upstream: server/lease/lessor.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Protocol
 

@@ -13,8 +13,6 @@ keeps its data only in memory, which is enough for a simulated run.
 Upstream: server/etcdserver/v3_server.go, server/etcdserver/api/v3rpc.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from copy import copy

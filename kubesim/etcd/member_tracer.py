@@ -1,7 +1,5 @@
 """Records the members' roles, votes and logs in the trace, for the picture. It does nothing unless a viewer asks."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 from operator import attrgetter

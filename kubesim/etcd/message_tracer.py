@@ -3,8 +3,6 @@
 Routine messages are left out: reads, writes of Leases, Events and Nodes, and all but the first heartbeats of a term.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -10,8 +10,6 @@ These structs cannot be part of a reference cycle, so they are hidden from the g
 holds one KeyValue per change, and scanning a million of them is slow.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Union
 

@@ -6,8 +6,6 @@ filtered by revision, sorted and truncated to the limit. `count` is the number o
 Upstream: server/etcdserver/txn/range.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

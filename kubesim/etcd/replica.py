@@ -9,8 +9,6 @@ On a healthy network a message is a function call, so a write is replicated, com
 Upstream: server/etcdserver/{server,raft,v3_server}.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

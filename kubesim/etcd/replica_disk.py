@@ -5,8 +5,6 @@ The disk is simulated: it is memory that survives a process crash and that fault
 Upstream: server/storage/storage.go.
 """
 
-from __future__ import annotations
-
 from kubesim.etcd.raft import ConfState, Entry, HardState, Ready, Snapshot
 
 

@@ -10,8 +10,6 @@ one key, so such an entry is the KeyValue itself, which saves a tuple.
 Upstream: server/storage/mvcc/revision.go. There, the key order of the bbolt database serves as the log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.etcd.messages import KeyValue

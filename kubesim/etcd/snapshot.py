@@ -7,8 +7,6 @@ also reads the older format 1, which is a single file without a WAL.
 Upstream: etcdutl snapshot save and restore, which copy the whole database.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ the request is logged. A request that is rejected here is rejected in every repl
 Upstream: server/etcdserver/apply.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -13,8 +13,6 @@ Every file is a sequence of records (see `kubesim.etcd.wal`) that starts with a 
 Upstream: server/storage, server/etcdserver/api/snap.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import closing, contextmanager, suppress

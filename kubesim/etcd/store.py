@@ -10,8 +10,6 @@ The store is synchronous and pure: it has no clock and does no I/O. `kubesim.etc
 Upstream: server/storage/mvcc/kvstore.go, kvstore_txn.go, server/etcdserver/txn.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from kubesim.etcd import compaction

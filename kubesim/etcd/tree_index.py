@@ -7,8 +7,6 @@ latest revision never has to skip deleted keys.
 Upstream: server/storage/mvcc/index.go (treeIndex).
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterable
 from heapq import merge

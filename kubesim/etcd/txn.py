@@ -10,8 +10,6 @@ the first write, so a transaction is never partly applied.
 Upstream: server/etcdserver/api/v3rpc/key.go (checks), server/etcdserver/txn (conditions).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 

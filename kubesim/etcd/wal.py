@@ -12,8 +12,6 @@ with its position. The complement distinguishes a corrupt length from a torn wri
 Upstream: server/storage/wal/{encoder,decoder}.go, which chain their checksums.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

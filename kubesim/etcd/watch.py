@@ -15,8 +15,6 @@ This module does no I/O: a watcher has a buffer and a `wake` callback. `MemberWa
 Upstream: server/storage/mvcc/watchable_store.go, server/etcdserver/api/v3rpc/watch.go (previous values).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.etcd.messages import Event, EventType, WatchRequest, WatchResponse

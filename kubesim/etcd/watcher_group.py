@@ -10,8 +10,6 @@ regardless of the number of watchers. Upstream uses an interval tree.
 Upstream: server/storage/mvcc/watcher_group.go.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Reads the flags in the command of a control plane component's container."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import zip_longest
 

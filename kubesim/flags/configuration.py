@@ -4,8 +4,6 @@ Upstream: k8s.io/kube-controller-manager/config, k8s.io/component-base/config, k
 server/embed/config.go.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 JITTER_FACTOR = 1.2  # A candidate for leader adds up to this many retry periods to its wait.

@@ -1,7 +1,5 @@
 """How much slower a cluster reacts than one with the default flags. Code that waits for a reaction adds this."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubesim.flags.extra_config import DEFAULTS, ExtraConfig

@@ -3,8 +3,6 @@
 Upstream: minikube's pkg/minikube/config/extra_options.go.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Iterable, Mapping
 from difflib import get_close_matches

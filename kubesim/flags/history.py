@@ -1,7 +1,5 @@
 """The flags that applied at a time of a run, for the code that explains or draws it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any

@@ -1,7 +1,5 @@
 """The flags that tutorials still set, although Kubernetes has removed them, each with what has replaced it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 _HPA = "controller-manager.horizontal-pod-autoscaler"

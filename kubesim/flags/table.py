@@ -1,7 +1,5 @@
 """The flags that have an effect. docs/reference/flags.md is generated from this table."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

@@ -3,8 +3,6 @@
 Upstream: github.com/spf13/pflag, and Go's packages flag and strconv.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubesim.api.durations import SECOND, parse_go_duration

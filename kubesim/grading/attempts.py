@@ -5,8 +5,6 @@ command that gets the question on its standard input and starts in an empty dire
 the originals are not changed.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Grades a class or a set of agents in exercises: one job for each cell of the table of grades, run in parallel."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from functools import partial

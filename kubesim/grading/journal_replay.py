@@ -4,8 +4,6 @@ A browser can be manipulated to show anything, but a journal holds only keystrok
 depends only on the replay; comparing its final state with the browser's shows how exact the replay was.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 The simulated shell lacks those programs, so each script is graded like a student's, on a served cluster.
 """
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import sys

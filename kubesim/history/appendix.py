@@ -6,8 +6,6 @@ They are read from etcd and the trace when the run has ended, because more watch
 stored in a single row, which the narration, the figures and comparisons ignore.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from operator import itemgetter
 

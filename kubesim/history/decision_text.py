@@ -16,8 +16,6 @@ A field can have a number format such as `.2f`, or one of these:
     {names:list}                `a, b, c and 4 more`
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from string import Formatter

@@ -1,7 +1,5 @@
 """Reads the object and the main fields of an Event."""
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 
 

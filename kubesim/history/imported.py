@@ -1,7 +1,5 @@
 """How a history says that it comes from `kubesim import`, so that it is never mistaken for the real cluster's past."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 IMPORTED = "imported"  # The key in the `meta` row of a recording. Its value is a `Source`.

@@ -1,7 +1,5 @@
 """Reads from their Leases when the nodes of a running cluster last sent a heartbeat."""
 
-from __future__ import annotations
-
 from kubesim.api.resources import LEASES
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.history.observed_cluster import ObservedCluster

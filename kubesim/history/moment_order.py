@@ -5,8 +5,6 @@ Moments are sorted by time, then by revision. A write has its own revision. Any 
 stop at that line shows the result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from operator import itemgetter
 from typing import Any

@@ -1,7 +1,5 @@
 """The interface through which this package reads a running cluster. `SimCluster` implements it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:

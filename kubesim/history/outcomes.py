@@ -4,8 +4,6 @@ A component records a decision before it sends its requests, and the rule's text
 component cannot report the outcome: it may crash first, or lose the response to a write that was stored.
 """
 
-from __future__ import annotations
-
 from kubesim.api.meta import field
 from kubesim.api.wire import DELETED
 from kubesim.client.observer import RECORDED, Change

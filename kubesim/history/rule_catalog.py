@@ -1,7 +1,5 @@
 """Finds the rules that kubesim's components declare, and the functions that apply them, by reading the source files."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from functools import cache

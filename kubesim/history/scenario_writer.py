@@ -5,8 +5,6 @@ decides which changes came from a user: the trace of a simulated cluster names t
 for a real cluster it is inferred (`real_cluster.scenario_draft`), and `import` only has the current state.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Callable, Iterable, Iterator

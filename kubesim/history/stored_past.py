@@ -8,8 +8,6 @@ A `StoredHistory` is created on the event loop in a few milliseconds, and can th
 runs.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Mapping
 from functools import cached_property

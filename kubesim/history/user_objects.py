@@ -1,7 +1,5 @@
 """Describes the objects that a user created, without generated names, for comparisons and counterexamples."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator

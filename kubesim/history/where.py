@@ -11,8 +11,6 @@
 Quantities are compared by their amount: 64Mi equals 67108864.
 """
 
-from __future__ import annotations
-
 import operator
 import re
 from collections.abc import Callable, Mapping

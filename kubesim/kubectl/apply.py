@@ -7,8 +7,6 @@ owns each field.
 Upstream: k8s.io/kubectl/pkg/cmd/apply and diff, k8s.io/client-go/util/csaupgrade. Left out: ApplySets.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial, reduce
 from typing import Any

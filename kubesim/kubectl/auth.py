@@ -5,8 +5,6 @@
 Upstream: k8s.io/kubectl/pkg/cmd/auth and certificates, k8s.io/component-helpers/auth/rbac/reconciliation.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from kubesim.api import resources as kinds

@@ -6,8 +6,6 @@ kubectl, short names ignore case, and invalid object names are rejected by the s
 Upstream: k8s.io/cli-runtime/pkg/resource/builder.go and visitor.go, k8s.io/client-go/restmapper.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Iterator, Sequence

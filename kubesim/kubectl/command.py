@@ -3,8 +3,6 @@
 Upstream: github.com/spf13/cobra and pflag, whose error messages it uses. Integers are always decimal.
 """
 
-from __future__ import annotations
-
 import csv
 import re
 import shlex

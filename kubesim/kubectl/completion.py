@@ -6,8 +6,6 @@ and then a directive, like the real kubectl.
 Upstream: k8s.io/kubectl/pkg/util/completion.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Sequence
 

@@ -6,8 +6,6 @@ it, and a new entry is added to the first file that exists.
 Upstream: k8s.io/kubectl/pkg/cmd/config, k8s.io/client-go/tools/clientcmd/config.go.
 """
 
-from __future__ import annotations
-
 import json
 import posixpath
 from base64 import b64decode, b64encode

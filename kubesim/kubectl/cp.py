@@ -3,8 +3,6 @@
 Upstream: k8s.io/kubectl/pkg/cmd/cp.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 import tarfile

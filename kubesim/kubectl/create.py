@@ -6,8 +6,6 @@ Secrets are in create_data.py, and roles in create_rbac.py.
 Upstream: k8s.io/kubectl/pkg/cmd/create.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable
 

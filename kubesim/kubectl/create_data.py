@@ -3,8 +3,6 @@
 Upstream: create_configmap.go and create_secret*.go in k8s.io/kubectl/pkg/cmd/create, k8s.io/kubectl/pkg/util/hash.
 """
 
-from __future__ import annotations
-
 import hashlib
 import posixpath
 from base64 import b64encode

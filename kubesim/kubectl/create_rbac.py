@@ -3,8 +3,6 @@
 Upstream: create_role.go and its neighbours in k8s.io/kubectl/pkg/cmd/create.
 """
 
-from __future__ import annotations
-
 from kubesim.api.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, ROLE_BINDINGS, ROLES, SERVED, SERVICE_ACCOUNTS
 from kubesim.api.stored import Object
 from kubesim.kubectl.builder import discover, matching, rediscover

@@ -3,8 +3,6 @@
 Upstream: k8s.io/kubectl/pkg/cmd/debug.
 """
 
-from __future__ import annotations
-
 import csv
 from hashlib import sha256
 

@@ -3,8 +3,6 @@
 Upstream: k8s.io/kubectl/pkg/cmd/delete, and replace beside it.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from kubesim.api.errors import ApiError, ForbiddenError, MethodNotSupportedError, NotFoundError

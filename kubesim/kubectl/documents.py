@@ -6,8 +6,6 @@ Only the server checks the types of finalizers and owner references.
 Upstream: k8s.io/cli-runtime/pkg/resource/visitor.go, k8s.io/kubectl/pkg/validation.
 """
 
-from __future__ import annotations
-
 import json
 import posixpath
 import re

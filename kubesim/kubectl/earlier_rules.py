@@ -1,7 +1,5 @@
 """The commands that kubectl refuses, but that kubesim once accepted as steps and wrote into the files that it saved."""
 
-from __future__ import annotations
-
 from enum import Flag, auto
 
 

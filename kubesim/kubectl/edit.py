@@ -7,8 +7,6 @@ removing the namespace counts as a change.
 Upstream: k8s.io/kubectl/pkg/cmd/util/editor/editoptions.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable
 

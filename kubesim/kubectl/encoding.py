@@ -3,8 +3,6 @@
 Upstream: encoding/json.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

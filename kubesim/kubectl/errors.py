@@ -8,8 +8,6 @@ ApiError, TransportError  "Error from server (NotFound): …", "Unable to connec
 Upstream: CheckErr in k8s.io/kubectl/pkg/cmd/util/helpers.go.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Sequence

@@ -5,8 +5,6 @@ The name in --for is not validated: an empty or malformed one matches no event.
 Upstream: k8s.io/kubectl/pkg/cmd/events.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from contextlib import closing, suppress

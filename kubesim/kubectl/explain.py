@@ -5,8 +5,6 @@ Unlike upstream, a category such as `all` means its first kind, and malformed pa
 Upstream: k8s.io/kubectl/pkg/explain/v2.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -5,8 +5,6 @@ Unlike upstream, it rejects `--raw -o ""`, and `-f FILE -A -n OTHER`. Cluster-sc
 Upstream: k8s.io/kubectl/pkg/cmd/get, k8s.io/cli-runtime/pkg/printers/tableprinter.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable, Sequence

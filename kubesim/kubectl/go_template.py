@@ -7,8 +7,6 @@ Some error messages differ, as do `%05s` and `%s` of nested numbers.
 An execution that loops or prints without bound stops with an error (`api/work_limit.py`).
 """
 
-from __future__ import annotations
-
 import base64
 import html
 import json

@@ -1,7 +1,5 @@
 """`kubectl help` and `--help`, generated from the table of verbs. The texts are shorter than the real ones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubesim.kubectl.command import find_verb

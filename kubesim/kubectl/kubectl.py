@@ -7,8 +7,6 @@
 A verb's module is imported on first use, which keeps startup fast.
 """
 
-from __future__ import annotations
-
 import itertools
 import os
 from collections.abc import Callable, Sequence

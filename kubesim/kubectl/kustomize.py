@@ -8,8 +8,6 @@ References and selectors are found by the name of their field, not by their path
 References in annotations and in a CRD's conversion webhook are not updated. The order of objects and ports can differ.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Callable, Iterator

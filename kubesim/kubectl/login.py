@@ -3,8 +3,6 @@
 Upstream: k8s.io/client-go/tools/clientcmd/client_config.go.
 """
 
-from __future__ import annotations
-
 import posixpath
 from base64 import b64encode
 from pathlib import PurePath

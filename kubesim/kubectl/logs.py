@@ -5,8 +5,6 @@ Unlike upstream, it accepts --pod-running-timeout=0, and has one error message f
 Upstream: k8s.io/kubectl/pkg/cmd/logs.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import closing

@@ -6,8 +6,6 @@ byte-order mark as Windows PowerShell writes it.
 Upstream: k8s.io/cli-runtime/pkg/resource/visitor.go, k8s.io/apimachinery/pkg/util/yaml/decoder.go.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -5,8 +5,6 @@ eviction that a PodDisruptionBudget refuses is tried again every five seconds.
 Upstream: k8s.io/kubectl/pkg/cmd/taint, k8s.io/kubectl/pkg/drain.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

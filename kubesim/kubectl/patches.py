@@ -8,8 +8,6 @@ Differences: in a list that is replaced as a whole, 1 equals true. Items with th
 Upstream: CreateThreeWayMergePatch in k8s.io/apimachinery/pkg/util/strategicpatch, and jsonmergepatch beside it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.errors import ApiError, InvalidError

@@ -3,8 +3,6 @@
 Upstream: k8s.io/kubectl/pkg/polymorphichelpers, pkg/util/podutils and pkg/cmd/util/podcmd.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import closing

@@ -5,8 +5,6 @@ For a Service it picks one Pod and keeps using it. kube-proxy is not involved, s
 Upstream: k8s.io/kubectl/pkg/cmd/portforward, k8s.io/client-go/tools/portforward.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import AsyncExitStack, closing
 from functools import partial

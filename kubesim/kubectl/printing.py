@@ -3,8 +3,6 @@
 Upstream: k8s.io/cli-runtime/pkg/printers, and genericclioptions/print_flags.go beside it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from itertools import groupby, zip_longest
 

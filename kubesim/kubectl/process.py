@@ -1,7 +1,5 @@
 """Runs kubectl as an operating system process, with real streams, files, editor and kubeconfig."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

@@ -4,8 +4,6 @@ Importing aiohttp would dominate the run time of `kubectl get pods`. So plain re
 as HTTP/1.0, where closing the connection ends the response. WebSockets and proxies use `HttpTransport`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Sequence

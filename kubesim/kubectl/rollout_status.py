@@ -3,8 +3,6 @@
 Upstream: rollout_status.go in k8s.io/kubectl/pkg/polymorphichelpers.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import Any, NamedTuple
 

@@ -3,8 +3,6 @@
 Upstream: the packages of these names in k8s.io/kubectl/pkg/cmd.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 

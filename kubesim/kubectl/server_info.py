@@ -3,8 +3,6 @@
 Upstream: k8s.io/kubectl/pkg/cmd/version, apiresources and clusterinfo.
 """
 
-from __future__ import annotations
-
 from kubesim import KUBERNETES_MINOR, KUBERNETES_VERSION
 from kubesim.api import resources as kinds
 from kubesim.api.errors import ApiError

@@ -5,8 +5,6 @@ Difference: errors name the resource in the plural even with --local, and no emp
 Upstream: k8s.io/kubectl/pkg/cmd/set.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Callable, Sequence

@@ -3,8 +3,6 @@
 Upstream: k8s.io/kubectl/pkg/cmd/exec and attach, k8s.io/client-go/tools/remotecommand.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import closing, nullcontext
 

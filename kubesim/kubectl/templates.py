@@ -3,8 +3,6 @@
 Upstream: k8s.io/cli-runtime/pkg/printers/{jsonpath,template}.go, k8s.io/kubectl/pkg/cmd/get/sorter.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from contextlib import suppress

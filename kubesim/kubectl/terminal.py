@@ -6,8 +6,6 @@ the student shell subclass it.
 Upstream: genericiooptions.IOStreams.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Coroutine, Mapping
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
 from datetime import UTC, tzinfo

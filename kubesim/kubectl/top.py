@@ -3,8 +3,6 @@
 Upstream: k8s.io/kubectl/pkg/cmd/top and pkg/metricsutil.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 from urllib.parse import urlencode

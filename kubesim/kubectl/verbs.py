@@ -3,8 +3,6 @@
 Upstream: the tree of cobra commands in k8s.io/kubectl/pkg/cmd/cmd.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import cache, cached_property

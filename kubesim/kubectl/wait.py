@@ -3,8 +3,6 @@
 Upstream: k8s.io/kubectl/pkg/cmd/wait, and UntilWithSync in k8s.io/client-go/tools/watch.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import AsyncIterator, Callable

@@ -1,7 +1,5 @@
 """Helpers for verbs that write objects: annotations, retries and argument parsing."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress

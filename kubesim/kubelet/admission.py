@@ -9,8 +9,6 @@ static Pods that exist at startup against the node's labels. A restarted kubelet
 The shutdown and AppArmor checks run early instead of last, which changes the reason if several checks fail.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
 from typing import Any

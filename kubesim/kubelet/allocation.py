@@ -13,8 +13,6 @@ Upstream: pkg/kubelet/allocation/allocation_manager.go, pkg/kubelet/events/resiz
 in pkg/kubelet/kuberuntime/kuberuntime_manager.go. Events always name the Pod's latest generation here.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from typing import Any

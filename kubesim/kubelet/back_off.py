@@ -6,8 +6,6 @@ last one.
 Upstream: k8s.io/client-go/util/flowcontrol/backoff.go.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.sim import NANOSECONDS_PER_SECOND

@@ -7,8 +7,6 @@ Why a container was restarted or a Pod was terminated has other topics, and so o
 Upstream has no counterpart: a real kubelet only writes log lines and events.
 """
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager, nullcontext
 
 from kubesim.kubelet.pod_state import PodState

@@ -3,8 +3,6 @@
 Upstream has no counterpart.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 from kubesim.api.dependency_records import DEPENDENCY_READ

@@ -6,8 +6,6 @@ running. A crash is simulated by cancelling `run` while the network drops the ku
 Upstream: pkg/kubelet/kubelet.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

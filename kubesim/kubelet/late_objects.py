@@ -10,8 +10,6 @@ Upstream: pkg/kubelet/util/manager/watch_based_manager.go. There a Pod's referen
 from its first read of each object.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import closing, suppress

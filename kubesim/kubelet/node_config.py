@@ -6,8 +6,6 @@ defaults. As upstream, a map of eviction thresholds replaces the whole default m
 Upstream: k8s.io/kubelet/config/v1beta1/types.go and pkg/kubelet/apis/config/v1beta1/defaults.go.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from collections.abc import Mapping, Sequence

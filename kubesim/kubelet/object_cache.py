@@ -7,8 +7,6 @@ kubelet's watch events are late does it need the watches, which are in `late_obj
 Upstream: pkg/kubelet/util/manager/watch_based_manager.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import msgspec

@@ -10,8 +10,6 @@ Upstream: `computePodActions` in pkg/kubelet/kuberuntime/kuberuntime_manager.go.
 the limits that a container inherits from its Pod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Records Kubernetes events about Pods and their containers."""
 
-from __future__ import annotations
-
 from kubesim.client.events import NORMAL, WARNING, EventRecorder
 from kubesim.kubelet.pod_state import PodState
 

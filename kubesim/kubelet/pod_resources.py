@@ -9,8 +9,6 @@ reports the sums for all resources. It changes when a resize is allocated instea
 limit of 0 hides the Pod-level limit, which upstream applies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

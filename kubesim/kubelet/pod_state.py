@@ -5,8 +5,6 @@ An idle Pod is only this record: it has no task, and no timers except those of i
 Upstream spreads this state over `podSyncStatus` in pkg/kubelet/pod_workers.go and several managers.
 """
 
-from __future__ import annotations
-
 import asyncio
 from enum import Enum
 from typing import Any, NamedTuple

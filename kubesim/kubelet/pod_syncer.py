@@ -7,8 +7,6 @@ Upstream: `SyncPod`, `SyncTerminatingPod` and `SyncTerminatedPod` in pkg/kubelet
 pkg/kubelet/kuberuntime/kuberuntime_manager.go. Left out: preStop hooks and Killing events for orphaned containers.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from typing import Any

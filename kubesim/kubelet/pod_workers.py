@@ -9,8 +9,6 @@ expired).
 Upstream: pkg/kubelet/pod_workers.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

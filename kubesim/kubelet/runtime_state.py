@@ -10,8 +10,6 @@ healthy runtime therefore needs no timers.
 Upstream: pkg/kubelet/runtime.go, `updateRuntimeUp` and `syncLoop` in pkg/kubelet/kubelet.go, and pkg/kubelet/pleg.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

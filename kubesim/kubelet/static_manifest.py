@@ -4,8 +4,6 @@ Upstream: `tryDecodeSinglePod` in pkg/kubelet/config/common.go. It applies all v
 only the fields that its kubelet relies on; the API server reports other errors when it rejects the mirror Pod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -9,8 +9,6 @@ out: manifests from a URL, a `uid` in a manifest, the defaults of Pod-level reso
 network volumes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 from collections.abc import Callable, Mapping, Sequence

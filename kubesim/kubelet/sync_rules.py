@@ -3,8 +3,6 @@
 Upstream: `SyncPod` and `SyncTerminatingPod` in pkg/kubelet/kubelet.go.
 """
 
-from __future__ import annotations
-
 from kubesim.sim import Effect, Rule
 
 START_POD = Rule(

@@ -1,7 +1,5 @@
 """Checks a student's directory against the stages of a lab. This runs the student's code in this process."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
 from functools import partial, wraps

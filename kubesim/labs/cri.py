@@ -4,8 +4,6 @@ It has CRI's method names, with plain arguments instead of gRPC messages. It wor
 Upstream: k8s.io/cri-api/pkg/apis/runtime/v1/api.proto.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Awaitable, Callable, Sequence

@@ -1,7 +1,5 @@
 """What `breakpoint()` does in a student's program. The cluster waits for that program, so virtual time stands still."""
 
-from __future__ import annotations
-
 import pdb
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """What a lab's `lab.py` declares: the student's programs, the rules and the stages."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """The errors of labs, and the names of the rules that apply in every lab."""
 
-from __future__ import annotations
-
 # Each has a file in hints/.
 CRASH = "crash"
 UNHANDLED_ERROR = "unhandled-error"

@@ -1,7 +1,5 @@
 """Prepares a student's programs that are not Python, before a check. `student_executable` runs them."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

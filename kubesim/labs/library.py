@@ -9,8 +9,6 @@ The built-in library is labs/ in a checkout and kubesim/_labs in a wheel. A lab'
     starter/         the files that the student starts with
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import sys

@@ -1,7 +1,5 @@
 """Records a run of a stage in the format of `kubesim run --trace`, for the HTML report."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from kubesim.cluster import SimCluster

@@ -1,7 +1,5 @@
 """The result of checking a lab, as plain data that `msgspec` can encode."""
 
-from __future__ import annotations
-
 import msgspec
 
 

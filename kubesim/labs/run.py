@@ -1,7 +1,5 @@
 """One run of a stage, as its script and its rules see it: a new cluster and the student's programs."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import re

@@ -1,7 +1,5 @@
 """Everything that the student's programs print in one run, and their tracebacks. A timeline has only the last lines."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Runs a stage once, on a new cluster, and turns whatever ended the run into a verdict."""
 
-from __future__ import annotations
-
 import math
 import sys
 import traceback

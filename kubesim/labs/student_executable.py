@@ -1,7 +1,5 @@
 """A student's program in Go or another language. It runs as an operator does in `kubesim test operator` (ADR 39)."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """A student's solution: a directory with programs, and the commands and settings in its kubesim-lab.yaml."""
 
-from __future__ import annotations
-
 import linecache
 import os
 import traceback

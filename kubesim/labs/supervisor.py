@@ -1,7 +1,5 @@
 """What the process that checks a lab provides to each run: a file for its output, and a debugger."""
 
-from __future__ import annotations
-
 from contextvars import ContextVar
 
 from kubesim.labs.results import Failure

@@ -1,7 +1,5 @@
 """The timeline of a failure: the last events of a run, and the last lines that the student's programs printed."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.history.narration.events import Line, What

@@ -4,8 +4,6 @@ The limit is on the CPU time between two steps of the run, so neither a busy mac
 verdict. Stacks are read only after the limit: a frame keeps its local variables alive, which a lab can observe.
 """
 
-from __future__ import annotations
-
 import ast
 import ctypes
 import linecache

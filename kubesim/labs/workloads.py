@@ -1,7 +1,5 @@
 """Generated workloads: a stage's cases are drawn from a seed, and a failing case is shrunk to a small example."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from random import Random

@@ -1,7 +1,5 @@
 """The directory that `kubesim lab start` creates: the starter, the texts of the stages reached, and the hints shown."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

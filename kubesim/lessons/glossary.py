@@ -3,8 +3,6 @@
 python -m kubesim.lessons.glossary > docs/glossary.md
 """
 
-from __future__ import annotations
-
 from kubesim.api import go_yaml
 from kubesim.scenario.location import library_folder
 

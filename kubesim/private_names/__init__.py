@@ -4,8 +4,6 @@ Each module here serves one library or feature, for which there is no public way
 such a name. kubesim then still imports, and the feature that needs the name reports it.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The private name of aiohttp, for the API server. If it changes, responses only get a Server header."""
 
-from __future__ import annotations
-
 from aiohttp import web
 
 

@@ -3,8 +3,6 @@
 grpclib's public server cannot share its port with the JSON gateway, and its deadlines and pings would use virtual time.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -3,8 +3,6 @@
 It runs in every program of the environment that uses Hypothesis. So it imports little, and it never fails or warns.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from functools import wraps

@@ -3,8 +3,6 @@
 If the installed Hypothesis does not fit, its own search runs. A failure then has a note, and a pass has a warning.
 """
 
-from __future__ import annotations
-
 import inspect
 import warnings
 from collections.abc import Callable, Iterator

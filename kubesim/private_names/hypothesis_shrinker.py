@@ -8,8 +8,6 @@ A rule is its number, and False for "not disabled". Before the first one is the 
 A generated run also has the rules that were drawn and rejected.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

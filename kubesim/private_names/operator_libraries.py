@@ -3,8 +3,6 @@
 Nothing here imports one of these libraries.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """The private names of pytest, for a fast start, for running a test repeatedly, and for fixtures under `@given`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial

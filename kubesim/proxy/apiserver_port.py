@@ -9,8 +9,6 @@ Left out: streams, because a simulated connection has one complete response; imp
 Content-Type. An error is always a Status, also where a real server returns plain text.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from urllib.parse import parse_qsl, unquote

@@ -6,8 +6,6 @@ recorded too. If the failure then returns, it is recorded once more.
 Upstream has no counterpart; tools such as Cilium's Hubble record similar flows.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping
 

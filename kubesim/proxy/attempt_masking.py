@@ -4,8 +4,6 @@ Upstream has no counterpart. Left out: earlier values of a Secret, which a runni
 values that a program has encoded, and parts of a value other than a URL that it has combined with other text.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Callable, Iterator

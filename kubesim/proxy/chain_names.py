@@ -4,8 +4,6 @@ Upstream: portProtoHash and servicePortEndpointChainName in pkg/proxy/iptables/p
 pkg/proxy/nftables/proxier.go.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 
 from kubesim.proxy.endpoint import Endpoint

@@ -3,8 +3,6 @@
 Upstream: pkg/proxy/apis/config/types.go. The defaults are kubeadm's.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 IPTABLES = "iptables"

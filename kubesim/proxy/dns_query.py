@@ -3,8 +3,6 @@
 Upstream: resolv.conf(5).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

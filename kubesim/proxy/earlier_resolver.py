@@ -3,8 +3,6 @@
 NetworkPolicies do not apply, and headless and ExternalName Services are read from the API server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.errors import ApiError, TransportError

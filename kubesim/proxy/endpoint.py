@@ -3,8 +3,6 @@
 Upstream: pkg/proxy/endpoint.go, endpointslicecache.go. Left out: IPv6 and FQDN addresses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

@@ -7,8 +7,6 @@ Upstream: pkg/proxy/healthcheck/service_health.go, proxy_health.go. Left out: me
 that is being deleted.
 """
 
-from __future__ import annotations
-
 import json
 
 import msgspec

@@ -14,8 +14,6 @@ rules.
 Upstream: syncProxyRules in pkg/proxy/iptables/proxier.go. Left out: masqueradeAll, nfacct counters, nodePortAddresses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

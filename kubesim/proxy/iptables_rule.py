@@ -3,8 +3,6 @@
 Options are printed in the order of xtables-save: addresses and protocol first, then the match extensions.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import NamedTuple
 

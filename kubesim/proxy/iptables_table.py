@@ -7,8 +7,6 @@ masquerades marked packets: their source becomes the node's address.
 Upstream: iptablesJumpChains and syncProxyRules in pkg/proxy/iptables/proxier.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
 

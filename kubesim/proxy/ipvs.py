@@ -8,8 +8,6 @@ Upstream: syncProxyRules in pkg/proxy/ipvs/proxier.go. Left out: schedulers othe
 servers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

@@ -7,8 +7,6 @@ Service ports and rejects all other traffic to these addresses.
 Upstream: writeIptablesRules, iptablesJumpChain and ipsetWithIptablesChain in pkg/proxy/ipvs/proxier.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 

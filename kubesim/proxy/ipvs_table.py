@@ -3,8 +3,6 @@
 Upstream: pkg/proxy/ipvs/proxier.go, ipset.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubesim.proxy.ipvs import (

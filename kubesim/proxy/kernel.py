@@ -9,8 +9,6 @@ As in Linux (tcp_syn_retries=6), a lost SYN is retransmitted after 1, 2, 4 … s
 Left out: retransmitting a SYN that a rule or a NetworkPolicy has dropped.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from html import escape

@@ -12,8 +12,6 @@ something else that other nodes do not: a second, independent back-off after an 
 Upstream has no counterpart: there, every node always has its own watches.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from contextvars import copy_context

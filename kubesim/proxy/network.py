@@ -1,7 +1,5 @@
 """The Pod network of a cluster: connects the nodes' kernels, the routes, kube-proxy and the policy agent."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from functools import partial

@@ -8,8 +8,6 @@ source and ingress at the destination. Reply traffic is always allowed, and so a
 Upstream: the specification in k8s.io/api/networking/v1/types.go. In a real cluster the CNI plugin enforces it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

@@ -8,8 +8,6 @@ Upstream: syncProxyRules in pkg/proxy/nftables/proxier.go. Left out: masqueradeA
 node's primary address, partial syncs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import msgspec

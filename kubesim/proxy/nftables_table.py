@@ -6,8 +6,6 @@ dropped. The iptables mode has no rules for either case, so such packets time ou
 Upstream: setupNFTables in pkg/proxy/nftables/proxier.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import batched
 

@@ -4,8 +4,6 @@ One node announces a load balancer's IP, as in MetalLB's layer 2 mode. It is the
 externalTrafficPolicy Local, has a ready endpoint. Pod IPs and cluster IPs are not routable from outside.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 

@@ -4,8 +4,6 @@ Only the first packet of a connection is evaluated against kube-proxy's rules, a
 rest. So one packet here represents a whole connection. All addresses are IPv4.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
 from typing import NamedTuple

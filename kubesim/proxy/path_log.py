@@ -3,8 +3,6 @@
 They are those that `attempt_log.py` records for a failure. Upstream has no counterpart.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

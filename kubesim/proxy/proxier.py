@@ -8,8 +8,6 @@ Upstream: cmd/kube-proxy/app/server.go. Left out: metrics and conntrack cleanup.
 cluster/kube_proxy_pods.py.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from kubesim.client.client import Client

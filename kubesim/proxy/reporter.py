@@ -7,8 +7,6 @@ connections are reported only up to a limit per minute.
 Upstream has no counterpart: kube-proxy only exports metrics.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter, deque
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ objects. Here a route exists as soon as the node does. As with those plugins, tr
 another node is masqueraded (`kernel.py`). Left out: overlay networks and the plugin's own Pods.
 """
 
-from __future__ import annotations
-
 from kubesim.proxy.packet import number_of
 
 OUTSIDE_ADDRESS = "203.0.113.10"  # The address of a client on the internet.

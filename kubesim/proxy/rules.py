@@ -5,8 +5,6 @@ only the rules of the Service ports that match the packet's destination, because
 reports as hits are lines of `text`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 
 from kubesim.proxy import iptables_table, ipvs_table, nftables_table

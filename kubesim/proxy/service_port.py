@@ -3,8 +3,6 @@
 Upstream: pkg/proxy/serviceport.go, servicechangetracker.go. Left out: IPv6.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

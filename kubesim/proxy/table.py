@@ -7,8 +7,6 @@ thousand nodes cost as much as one. A disconnected node keeps a shallow copy of 
 Upstream, where each node has its own: pkg/proxy/servicechangetracker.go, endpointschangetracker.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 

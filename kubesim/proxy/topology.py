@@ -7,8 +7,6 @@ endpoint has a hint and at least one matches.
 Upstream: pkg/proxy/topology.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

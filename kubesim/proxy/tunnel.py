@@ -6,8 +6,6 @@ each node keeps its own session affinity. kube-proxy has no rules for a headless
 chosen at random, as a client chooses among the DNS records.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

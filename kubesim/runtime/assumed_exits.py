@@ -1,7 +1,5 @@
 """Records a doubt when the runtime assumes exit code 0 for a user's code that it has not run (ADR 82)."""
 
-from __future__ import annotations
-
 import re
 
 from kubesim.containers.container import Container

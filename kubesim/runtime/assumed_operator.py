@@ -3,8 +3,6 @@
 It polls, and also reacts at once to an empty caBundle, as the watch of a real operator does.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

@@ -4,8 +4,6 @@ An exec probe or a script that runs on demand uses it until the full environment
 of volumes, Service variables, `hostAliases`, `dnsConfig` and `subdomain`, and the IP address of a host-network Pod.
 """
 
-from __future__ import annotations
-
 from kubesim.api.views import Container as ContainerSpec
 from kubesim.runtime.cri import Container, ContainerEnvironment, Sandbox, capabilities_of, user_of
 

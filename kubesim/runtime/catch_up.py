@@ -4,8 +4,6 @@ Process 1 of most containers runs only when something needs its log or its files
 of steps at once. If the container is still behind, the reader waits here for the rest. No virtual time is spent.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextvars import Context

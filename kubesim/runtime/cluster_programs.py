@@ -1,7 +1,5 @@
 """Tells the containers of components and addons from those of users."""
 
-from __future__ import annotations
-
 from kubesim.api.traffic import program_of
 from kubesim.containers.known_images import known_image
 from kubesim.sim.network import Network

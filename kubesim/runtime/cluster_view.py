@@ -1,7 +1,5 @@
 """What a runtime may read of its cluster, for programs that are described instead of run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Protocol
 

@@ -3,8 +3,6 @@
 Upstream: the kernel's line discipline; see ECHO, ISIG and ONLCR in termios(3).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

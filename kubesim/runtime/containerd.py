@@ -10,8 +10,6 @@ to resolve image".
 Upstream: containerd's internal/cri/server, core/remotes/docker.
 """
 
-from __future__ import annotations
-
 from kubesim.api.image_names import DEFAULT_REGISTRY, normalised, repository_of, split_image
 from kubesim.containers.running_container import ExecError
 from kubesim.containers.start_errors import INIT_KILLED, runc_message

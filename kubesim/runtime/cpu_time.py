@@ -3,8 +3,6 @@
 Upstream: the CPU usage counter in the file cpu.stat of a cgroup. Its reader computes the average from two samples.
 """
 
-from __future__ import annotations
-
 from kubesim.flags.configuration import RESOLUTION_SECONDS_MAX
 from kubesim.runtime.cri import Container
 from kubesim.sim import NANOSECONDS_PER_SECOND

@@ -6,8 +6,6 @@ evented PLEG. Only the runtime modifies these objects.
 Upstream: k8s.io/cri-api/pkg/apis/runtime/v1/api.proto.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 from types import MappingProxyType
 from typing import NamedTuple

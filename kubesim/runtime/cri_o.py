@@ -5,8 +5,6 @@ during creation, so such a container is never created and does not enter CrashLo
 Upstream: github.com/cri-o/cri-o, github.com/containers/image, github.com/containers/crun.
 """
 
-from __future__ import annotations
-
 from kubesim import KUBERNETES_MINOR
 from kubesim.api.image_names import DEFAULT_REGISTRY, familiar, repository_of, split_image
 from kubesim.containers.running_container import ExecError

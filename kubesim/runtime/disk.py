@@ -4,8 +4,6 @@ A real node may have two file systems (nodefs and imagefs); a simulated node has
 as injected faults to `other_bytes`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 SYSTEM_BYTES = 2 << 30

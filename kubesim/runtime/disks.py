@@ -1,7 +1,5 @@
 """Stores what containers write to volumes: with the Pod, on the node, on a network disk or on a shared file system."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Iterator, Mapping
 

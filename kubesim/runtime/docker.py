@@ -5,8 +5,6 @@ from the Docker daemon. `live-restore` is off by default, so all containers term
 Upstream: github.com/Mirantis/cri-dockerd, github.com/moby/moby/daemon.
 """
 
-from __future__ import annotations
-
 from kubesim.api.image_names import familiar, split_image
 from kubesim.containers.running_container import ExecError
 from kubesim.containers.start_errors import runc_message

@@ -1,7 +1,5 @@
 """The guesses about images with which stored runs of `EARLIER_DEFAULTS` were recorded."""
 
-from __future__ import annotations
-
 import re
 
 from kubesim.api.image_names import DEFAULT_TAG, repository_of, short_name, split_image

@@ -6,8 +6,6 @@ compute. If it checks a file that an unknown program may have written, the conta
 If it has to wait for another program, the rest of it runs as virtual time passes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from functools import partial

@@ -4,8 +4,6 @@ It links each call to the request that caused it. That ends cycles, keeps a pack
 `why` follow a failed request to its last hop. Upstream has no counterpart; distributed tracing does the same.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from msgspec.structs import replace

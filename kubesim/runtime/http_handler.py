@@ -1,7 +1,5 @@
 """Handles one HTTP request to a container, from any client: waits for the response, counts it and logs it."""
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from kubesim.containers.http_message import NOTICE_HEADER, HttpAnswer, HttpRequest

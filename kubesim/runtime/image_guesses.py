@@ -1,7 +1,5 @@
 """Decides whether an image exists that the user has neither published nor loaded."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubesim.api.image_names import normalised

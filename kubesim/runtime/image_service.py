@@ -4,8 +4,6 @@ Each runtime subclasses it to define its image names and its pull errors.
 Upstream: ImageService in k8s.io/cri-api/pkg/apis/runtime/v1/api.proto.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from kubesim.containers.behaviour import Behaviour

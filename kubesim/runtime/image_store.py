@@ -5,8 +5,6 @@ An image can be referenced by name, tag or digest. The kubelet removes unused im
 (`kubesim.kubelet.image.images`). Not supported: signatures and mirrors.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
 

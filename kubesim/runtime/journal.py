@@ -4,8 +4,6 @@ The kubelet logs the events that it reports, even if the API server is unreachab
 simulated.
 """
 
-from __future__ import annotations
-
 from collections import deque
 
 from kubesim.api.klog import event_line

@@ -6,8 +6,6 @@ are derived from names, so they are the same on every node and in every run.
 Upstream: the OCI image specification.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from hashlib import sha256
 

@@ -5,8 +5,6 @@ long, and their container terminates when they exit. They belong to the node and
 A server whose start depends on its volumes or on the ports of other containers is also started here.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextvars import Context

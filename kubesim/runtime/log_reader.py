@@ -3,8 +3,6 @@
 Upstream: k8s.io/cri-client/pkg/logs.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 from itertools import chain, count, islice

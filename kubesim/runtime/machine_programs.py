@@ -8,8 +8,6 @@ Upstream: cmd/crictl in kubernetes-sigs/cri-tools, BuildContainerLogsDirectory i
 Not supported: crictl's mutating commands, and output formats other than tables.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime

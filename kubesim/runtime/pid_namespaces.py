@@ -4,8 +4,6 @@ Upstream: pid_namespaces(7), and validateTargetContainer in containerd's interna
 Simplified: a container's PIDs can change when another container in the namespace restarts.
 """
 
-from __future__ import annotations
-
 from kubesim.api.views.core_container import EphemeralContainer
 from kubesim.runtime.cri import Container, ContainerState, CriError, RuntimePod
 

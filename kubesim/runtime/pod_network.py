@@ -1,7 +1,5 @@
 """Allocates the Pod IPs of one node sequentially, like the CNI plugin `host-local`, and times a sandbox's teardown."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Network
 
 from kubesim.runtime.cri import Container, CriError

@@ -5,8 +5,6 @@ while the kubelet is down. Packets to an address without a Pod are dropped, as w
 per Pod (ptp, kindnet). A Pod refuses connections to a closed port.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -4,8 +4,6 @@
 counts only the ports that are certain. Upstream: EADDRINUSE in bind(2).
 """
 
-from __future__ import annotations
-
 from kubesim.containers.commands import SHELLS
 from kubesim.containers.daemons import NGINX
 from kubesim.containers.entrypoint import server_names

@@ -5,8 +5,6 @@ self-signed copy of the server's certificate. Any other protocol gets a notice.
 Upstream: the port forwarding of containerd (internal/cri/server/sandbox_portforward.go).
 """
 
-from __future__ import annotations
-
 import re
 import ssl
 import tempfile

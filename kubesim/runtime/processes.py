@@ -15,8 +15,6 @@ simulated network, or from the host network, every Service is reachable.
 Upstream: containerd's shims, the kernel's memory cgroups, pkg/kubelet/cm/pod_container_manager_linux.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from contextvars import Context

@@ -4,8 +4,6 @@ Its output goes to the container's log. Commands started from outside are run by
 `containers/terminal.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Generator
 
 from kubesim.containers.environment import ContainerEnvironment

@@ -1,7 +1,5 @@
 """Adds the state of the registries to the trace, for the figure of dependencies: their images, outages and limits."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.dependency_records import REGISTRY_STATE

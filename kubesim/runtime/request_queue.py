@@ -7,8 +7,6 @@ in the queue when its client times out, because the server does not notice that.
 Upstream: the kernel's CFS quota and the server's backlog. Left out: containers do not compete for the node's CPUs.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

@@ -5,8 +5,6 @@ probes, exec, attach, logs and ports. Probes see the same open ports as other cl
 but do not appear in a server's access log.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial

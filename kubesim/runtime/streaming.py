@@ -4,8 +4,6 @@ Input and output travel over a `Session`, and the exit status is sent on its err
 Upstream: k8s.io/kubelet/pkg/cri/streaming, which containerd and CRI-O use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Enables the addons of a scenario or a test before its time begins."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.cluster import SimCluster

@@ -1,7 +1,5 @@
 """`byName`: lets a step delete an object with a generated name as a user would, with `kubectl delete pod NAME`."""
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 from collections.abc import Iterable, Iterator

@@ -3,8 +3,6 @@
 A check selects objects by kind, name, namespace and labels, keeps those whose fields match, and counts them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

@@ -1,7 +1,5 @@
 """Interprets the kubectl commands of a scenario's steps, and their errors."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Adds the sentences and questions of a scenario's stops to its narration, while it runs."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The scenario file's model of container behaviour, and its conversion to the runtime's types."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 import msgspec

@@ -4,8 +4,6 @@ The property itself is Python, which a scenario does not run. So a run shows tha
 test's run: with the same fingerprint, and up to the same state.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 from collections.abc import Callable, Sequence

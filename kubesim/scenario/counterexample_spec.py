@@ -1,7 +1,5 @@
 """The field `counterexample` of a scenario, which a failing property test writes."""
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The values of the cluster's fields that a scenario omits."""
 
-from __future__ import annotations
-
 from kubesim.defaults import DEFAULTS, EARLIER_DEFAULTS, Defaults
 from kubesim.origin import unstated_origin
 from kubesim.scenario.origin import IMPORT, TEST_APP

@@ -1,7 +1,5 @@
 """Reads the YAML document of a scenario, an exercise or a course, without importing the simulator."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

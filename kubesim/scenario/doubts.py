@@ -3,8 +3,6 @@
 A file with such a doubt is valid, because a stored scenario must still run.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 

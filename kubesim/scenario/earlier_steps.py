@@ -1,7 +1,5 @@
 """Selects the earlier rules for steps that a scenario needs because kubesim wrote it."""
 
-from __future__ import annotations
-
 from kubesim.kubectl.earlier_rules import ALL_EARLIER_RULES, EarlierRule
 from kubesim.scenario.defaults import has_earlier_defaults
 from kubesim.scenario.origin import SAVE

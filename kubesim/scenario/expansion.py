@@ -4,8 +4,6 @@ This runs before validation, so the runner, recordings and replays on real clust
 step keeps its source YAML node, which gives errors their line number.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 

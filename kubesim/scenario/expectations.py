@@ -4,8 +4,6 @@
 Consistently.
 """
 
-from __future__ import annotations
-
 import math
 from enum import Enum
 

@@ -1,7 +1,5 @@
 """Explains a request that failed in a step's command, such as `kubectl exec client -- curl web`."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubesim.api.ownership import workload_of

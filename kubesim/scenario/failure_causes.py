@@ -3,8 +3,6 @@
 It uses the request itself, because a trace could choose another endpoint. It takes no virtual time and sends nothing.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from kubesim.api.attempts import QUEUE_FULL

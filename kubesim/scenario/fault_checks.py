@@ -1,7 +1,5 @@
 """Checks the faults of a scenario before its cluster exists, with the rules of `cluster.faults`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 from kubesim.api.extension import METRICS_SERVER, is_metrics_server

@@ -1,7 +1,5 @@
 """Injects a fault from a scenario step or an MQTT message."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.cluster import SimCluster

@@ -1,7 +1,5 @@
 """A hash of everything that determines a scenario's run. It shows whether a counterexample has been edited."""
 
-from __future__ import annotations
-
 import json
 from hashlib import sha256
 

@@ -3,8 +3,6 @@
 page/site/drill_goal.js has the same rules for a page, and tests/js/drill_goal.json is a case that both must pass.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from math import ceil, inf, log, prod

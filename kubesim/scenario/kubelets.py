@@ -1,7 +1,5 @@
 """The scenario file's model of the kubelet configuration, and its conversion to the kubelet's types."""
 
-from __future__ import annotations
-
 from pathlib import Path, PurePosixPath
 from typing import Any, Self
 

@@ -1,7 +1,5 @@
 """The last stop of a run that has no verdict, as the last line of its recording has it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.stored import Object

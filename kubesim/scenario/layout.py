@@ -1,7 +1,5 @@
 """The fields with which a step of a scenario or a course chooses what the picture shows."""
 
-from __future__ import annotations
-
 import re
 from typing import Annotated, Literal
 

@@ -1,7 +1,5 @@
 """The levels of a drill, which is a scenario that repeats its question with other parameter values."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 

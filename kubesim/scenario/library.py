@@ -3,8 +3,6 @@
 A scenario's name is that of its directory without the number: `01-node-failure` is `node-failure`.
 """
 
-from __future__ import annotations
-
 import difflib
 import os
 import re

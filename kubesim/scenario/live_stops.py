@@ -1,7 +1,5 @@
 """Resolves the stops of a scenario while it runs, from only those rows of its recording that the stops need."""
 
-from __future__ import annotations
-
 from kubesim.api import json_codec
 from kubesim.api.stored import Object
 from kubesim.api.traffic import CLIENT_REQUEST

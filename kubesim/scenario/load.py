@@ -4,8 +4,6 @@ Everything that can be checked before the run is checked here: fields, manifests
 typo therefore does not abort a run halfway.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """A scenario that has been loaded and validated."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Where the built-in libraries are: scenarios/ in a checkout, and kubesim/_scenarios in a wheel."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Finds the object that a check was probably meant to select, if it selects none."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 

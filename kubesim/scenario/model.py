@@ -1,7 +1,5 @@
 """The base class of all scenario file models, and their validation: camelCase field names, and no unknown fields."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic import BaseModel, ConfigDict, ValidationError

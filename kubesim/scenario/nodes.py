@@ -1,7 +1,5 @@
 """Builds a cluster from a scenario's `cluster` section."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any

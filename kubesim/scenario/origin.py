@@ -1,7 +1,5 @@
 """The field `origin` of a scenario that kubesim has written. Some commands' scenarios have different defaults."""
 
-from __future__ import annotations
-
 from pydantic import Field
 
 from kubesim.api.stored import Object

@@ -1,7 +1,5 @@
 """The part of a scenario that is needed to judge a recording of it. The recordings of a comparison contain it."""
 
-from __future__ import annotations
-
 from typing import Self
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """Parses the values of `--set`, and applies them to a scenario that has not been validated yet."""
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The `packet` step: opens connections from a Pod, a node or an external client, and reports the results."""
 
-from __future__ import annotations
-
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Self
 

@@ -1,7 +1,5 @@
 """Warns about a declared parameter whose values are not read as they are written."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import yaml

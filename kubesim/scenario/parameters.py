@@ -1,7 +1,5 @@
 """Declared parameters: their allowed values, and their substitution in manifests."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from contextlib import suppress

@@ -4,8 +4,6 @@ A nonexistent field or an impossible value never matches, so a `never` expectati
 therefore validated against the schema before a run.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@
 unknown. Code may contain either form, for a shell or a template.
 """
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Fault targets that name the node of a Pod: `node of deployment/db`, `kubelet/node of pod/shop/db-*`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Sequence
 from fnmatch import fnmatchcase

@@ -1,7 +1,5 @@
 """Validation messages for scenario files. They replace pydantic's, which change between its releases."""
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any, get_args

@@ -3,8 +3,6 @@
 A question does not affect the run. It is a narration line at which a terminal or a page waits.
 """
 
-from __future__ import annotations
-
 from string import ascii_lowercase
 from typing import Annotated, Any, Literal, NamedTuple, Self
 

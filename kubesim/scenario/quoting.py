@@ -4,8 +4,6 @@ A parser's error rarely says so, and after a stray quote it names a later line. 
 type is reported by problems.py.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import islice

@@ -3,9 +3,8 @@
 python -m kubesim.scenario.reference > docs/reference/scenarios.md
 """
 
-from __future__ import annotations
-
 import re
+from annotationlib import Format, get_annotations
 from collections.abc import Iterator
 from typing import Any, Literal, get_args, get_origin
 
@@ -237,8 +236,9 @@ def type_words(model: type[BaseModel], name: str) -> str:
         if get_origin(part) is Literal:
             models = [f"[{found.__name__}](#{found.__name__.lower()})" for found in models_in(annotation)]
             return " or ".join([*models, *(f"`{word}`" for word in get_args(part))])
-    written = next(each.__annotations__[name] for each in model.__mro__ if name in each.__annotations__)
-    text = re.sub(r"\bNone\b", "", str(written)).strip(" |")
+    declared = (get_annotations(each, format=Format.STRING) for each in model.__mro__)
+    written = next(annotations[name] for annotations in declared if name in annotations)
+    text = re.sub(r"\bNone\b", "", written).strip(" |")
     text = re.sub(r"Annotated\[(\w+), Field\(.*?\)\]", r"\1", text)
     text = re.sub(r"tuple\[str, str\]", "list of two texts", text)
     text = text.replace("dict[str, dict[str, Any]]", "map to maps")

@@ -1,7 +1,5 @@
 """Scenario actions on image registries: publishing and deleting tags, outages, throttling and authentication."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, Self
 
 from pydantic import BeforeValidator, Field, model_validator

@@ -1,7 +1,5 @@
 """The scenario file's model of what a replay on a real cluster needs. A simulated run ignores it."""
 
-from __future__ import annotations
-
 from typing import Self
 
 from pydantic import Field, field_validator, model_validator

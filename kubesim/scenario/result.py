@@ -1,7 +1,5 @@
 """The result of a scenario's run."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import msgspec

@@ -1,7 +1,5 @@
 """Runs the rounds of a drill. Each is a run of its scenario, of which only the question is used, or of a function."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple

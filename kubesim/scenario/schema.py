@@ -4,8 +4,6 @@ Durations are written as for kubectl: `90`, `90s`, `1m30s`, `2h`, `7d`, `250ms`.
 cluster's boot.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Annotated, Any, Literal, Self
 

@@ -1,7 +1,5 @@
 """What a scenario's run needs of its cluster and of its viewer."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Protocol
 

@@ -4,8 +4,6 @@ Times count from the end of the cluster's boot. The runner uses kubectl like a u
 accesses a component's internals.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Awaitable, Callable, Sequence

@@ -3,8 +3,6 @@
 So a run with another seed, or on a real cluster, can reach the same state. Stored scenarios use these names.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Describes, in a few sentences, the part of a cluster's state that a test read."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

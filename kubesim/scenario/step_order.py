@@ -1,7 +1,5 @@
 """Keeps a check from being decided by the state before a step whose effect it is meant to see."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

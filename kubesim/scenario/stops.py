@@ -1,7 +1,5 @@
 """The stops that an author writes for a step. `kubesim.presentation.stops` resolves them from the recording."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from string import Formatter
 from typing import Any, Self

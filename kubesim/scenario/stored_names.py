@@ -1,7 +1,5 @@
 """Finds the Pods that the steps of a stored run name, if another release gives their template another hash."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -6,8 +6,6 @@ and k6 make the same distinction. Like `curl`, both resolve the name and open a 
 request passes through DNS, the node's proxy rules, the endpoint and the container.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from functools import partial

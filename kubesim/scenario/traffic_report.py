@@ -1,7 +1,5 @@
 """The results of a scenario's traffic and its expectations, on a simulated or a real cluster."""
 
-from __future__ import annotations
-
 import math
 from abc import ABC, abstractmethod
 from collections import Counter

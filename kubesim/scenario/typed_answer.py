@@ -3,8 +3,6 @@
 web/page/shared/typed_answer.js has the same rule for the pages. tests/js/typed_answer.json has the cases of both.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Value types of scenario files: durations, quantities, and a single value in place of a list."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 from pydantic import BeforeValidator

@@ -3,8 +3,6 @@
 Written stops and expectations describe one run. See docs/adr/0055-a-changed-lesson-gets-automatic-stops.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 

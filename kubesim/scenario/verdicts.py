@@ -1,7 +1,5 @@
 """Adds the verdicts on a run's expectations to its narration."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from kubesim.history.narration.narrator import Narrator

@@ -9,8 +9,6 @@ The code is synchronous, and has no side effects except on the random stream and
 Upstream: pkg/scheduler/schedule_one.go.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from random import Random

@@ -7,8 +7,6 @@ Pod are written one after another.
 Upstream starts one goroutine per binding, throttled by the client's rate limit.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Awaitable, Callable

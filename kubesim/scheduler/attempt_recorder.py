@@ -5,8 +5,6 @@ or the dashboard need it. Otherwise `kubesim.scheduler.explain.past_attempt` reb
 which has the Pod and Node revisions that the scheduler had `seen` and the index at which the search started.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Any

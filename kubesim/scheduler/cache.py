@@ -8,8 +8,6 @@ expire.
 Upstream: pkg/scheduler/backend/cache/cache.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.views import Node
 from kubesim.scheduler.node_info import NodeInfo, condition_statuses
 from kubesim.scheduler.pod_info import PodInfo

@@ -1,7 +1,5 @@
 """A bounded log of changes, so that per-node caches can update only the entries that are stale."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 
 

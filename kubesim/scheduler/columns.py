@@ -11,8 +11,6 @@ profile with any other wide plugin always uses the normal path. Tests check that
 Upstream has no equivalent. Its opportunistic batching (v1.35) reuses the previous Pod's ranking in fewer cases.
 """
 
-from __future__ import annotations
-
 from kubesim.scheduler.evaluation import Evaluation
 from kubesim.scheduler.framework.interface import (
     FilterPlugin,

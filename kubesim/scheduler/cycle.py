@@ -8,8 +8,6 @@ queue.
 Upstream: pkg/scheduler/schedule_one.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """The result of Filter and Score for one Pod. The normal path and the fast path both produce it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 import msgspec

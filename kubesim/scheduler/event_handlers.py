@@ -8,8 +8,6 @@ may help.
 Upstream: pkg/scheduler/eventhandlers.go and framework/events.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 

@@ -8,8 +8,6 @@ Reasons are counted over the nodes and sorted as strings, including the count, s
 Upstream: `FitError` in pkg/scheduler/framework/types.go.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from kubesim.scheduler.framework.interface import Diagnosis

@@ -3,8 +3,6 @@
 Upstream: `NodeInfo` in pkg/scheduler/framework/types.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.services import REGION, ZONE
 from kubesim.api.views import Node
 from kubesim.scheduler.pod_group import NO_TERMS, PodGroup

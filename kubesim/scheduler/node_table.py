@@ -4,8 +4,6 @@ The table is updated incrementally: a placement changes one cell. The fast path 
 InterPodAffinity sums columns. Upstream iterates over all nodes and Pods in parallel instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable
 
 import numpy as np

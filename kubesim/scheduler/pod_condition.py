@@ -3,8 +3,6 @@
 Upstream: `updatePod` in pkg/scheduler/schedule_one.go, and `PreemptPod` in pkg/scheduler/framework/preemption.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.services import DISRUPTION_TARGET

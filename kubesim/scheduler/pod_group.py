@@ -5,8 +5,6 @@ together, so each node counts its Pods by group and each group is matched once. 
 unrelated to the PodGroup API for gang scheduling.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 import msgspec

@@ -6,8 +6,6 @@ only the old one counts.
 Upstream: `determineEffectiveRequests` in k8s.io/component-helpers/resource.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

@@ -3,8 +3,6 @@
 Upstream: `Retriable` and `BindPod` in pkg/scheduler/util/utils.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

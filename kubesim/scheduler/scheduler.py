@@ -6,8 +6,6 @@ caches up to date, so that they can take over quickly.
 Upstream: cmd/kube-scheduler and pkg/scheduler/scheduler.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 Entries are computed lazily by the `node_local` plugins, and invalidated when their node changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 

@@ -7,8 +7,6 @@ the fast path.
 Upstream: pkg/scheduler/backend/cache/snapshot.go and node_tree.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from itertools import chain, zip_longest
 

@@ -4,8 +4,6 @@ Each class computes the same results as its plugin, for all nodes at once, from 
 compare the two. Floating-point operations keep the plugin's order, so that rounding is identical.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from typing import Protocol

@@ -4,8 +4,6 @@
 so an agent's commands never leave the simulation.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """Identifies a build of kubesim. The version number cannot: runs differ between commits that have the same one."""
 
-from __future__ import annotations
-
 import os
 from functools import cache
 from hashlib import sha256

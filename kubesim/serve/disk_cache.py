@@ -4,8 +4,6 @@ The cache only saves time: a damaged entry is a missing one, and no failure to r
 Short-lived commands use this module, so it avoids slow imports.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import zlib

@@ -1,7 +1,5 @@
 """The errors that commands for a background cluster show to the user."""
 
-from __future__ import annotations
-
 
 class ServiceError(Exception):
     """Bad input, or a command that cannot work now; the message says why and what to do."""

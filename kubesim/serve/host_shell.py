@@ -1,7 +1,5 @@
 """The simulated shell for `kubesim shell` and agents, which runs outside the cluster's process."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import sys

@@ -3,8 +3,6 @@
 A wheel with compiled code matches one Pyodide ABI, so PYODIDE, PLATFORMS and those wheels change together.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The kubesim commands that a simulated shell offers. They always use the shell's cluster."""
 
-from __future__ import annotations
-
 COMMANDS = (
     "why", "explain-schedule", "trace-packet", "etcd get", "node stop", "node start", "node disconnect",
     "node reconnect", "component stop", "component start", "pause", "resume", "step", "speed", "clock",

@@ -1,7 +1,5 @@
 """Runs blocking or CPU-heavy work outside the event loop, in a thread or in a process pool."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

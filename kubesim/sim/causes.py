@@ -5,8 +5,6 @@ node-2". The context variable `CAUSES` propagates causes along the await chain; 
 it returns. A cause is only a trigger. The reason for what the component then does is its decision (`rules.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

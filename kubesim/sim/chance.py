@@ -4,8 +4,6 @@ Each component has its own named stream, so an extra draw in the scheduler does 
 are derived with SHA-256, because Python's `hash` differs between processes.
 """
 
-from __future__ import annotations
-
 import secrets
 from contextlib import AbstractContextManager
 from contextvars import ContextVar

@@ -4,8 +4,6 @@ Virtual runs start at 2024-01-13T09:00:00Z, so two runs with the same seed print
 `kubesim.sim` reads the system clock.
 """
 
-from __future__ import annotations
-
 import os
 import time as wall
 from datetime import UTC, datetime, timedelta

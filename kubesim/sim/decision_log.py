@@ -8,8 +8,6 @@ A component records a decision and then carries it out:
 The trace attributes the writes inside the block to the decision. A decision that leads to no write needs no block.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextvars import ContextVar, Token
 from operator import attrgetter

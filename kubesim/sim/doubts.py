@@ -3,8 +3,6 @@
 A doubt never changes what the cluster does, and a run that fails still fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ SimulationError
 └── StalledError      an expectation is unmet, and only heartbeats have been written for a long time
 """
 
-from __future__ import annotations
-
 from kubesim.phrases import join_names
 
 NAMES_SHOWN_MAX = 8

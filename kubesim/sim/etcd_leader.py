@@ -4,8 +4,6 @@ A fault usually causes an election. So a verb that ends a fault refers to the me
 was injected.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 A call that ends a fault is never refused for this reason. A link between two hosts always counts as used.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Sequence
 

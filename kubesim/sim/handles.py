@@ -4,8 +4,6 @@ A run creates millions of handles. asyncio's constructors query the loop's debug
 of the constructor.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from contextvars import Context, copy_context

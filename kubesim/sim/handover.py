@@ -5,8 +5,6 @@ Instead the task waits once, and a callback processes each batch. The callback r
 loop iteration in which the task would have woken up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextvars import copy_context
 

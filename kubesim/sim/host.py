@@ -4,8 +4,6 @@ A process is one component, such as the scheduler or a kubelet. A crash first ta
 cancels its tasks, so nothing that its cleanup code sends is delivered.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from enum import Enum
 from typing import Any, Protocol

@@ -11,8 +11,6 @@ Every job with a short period runs again in the lead time, so the code that wake
 timer is never skipped: a job that is not marked as periodic only costs speed.
 """
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence

@@ -17,8 +17,6 @@ This relies on CPython internals (`_scheduled`, `_ready`, `_selector`, `_run_onc
 3.15. tests/sim/test_loop.py exercises them, and a newer Python gets a warning.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sys

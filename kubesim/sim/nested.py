@@ -4,8 +4,6 @@ The nested loop is on virtual time and runs a few hundred callbacks at a time. I
 browser. The two simulations share no timers, so neither changes the order of events in the other.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable, Coroutine

@@ -9,8 +9,6 @@ Papers: Burckhardt et al., A randomized scheduler with probabilistic guarantees 
 al., Delay-bounded scheduling, POPL 2011.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections import deque

@@ -4,8 +4,6 @@ A fault is only a request: starting a node also starts its kubelet, and starting
 nothing. This log has the results. It is kept beside the trace, so it is neither narrated nor counted as activity.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from typing import Literal

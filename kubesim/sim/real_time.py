@@ -4,8 +4,6 @@ Leases, backoffs and timestamps must agree with those of other clients, so the l
 second, and virtual time 0 is the real start time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Callable, Coroutine

@@ -14,8 +14,6 @@ the spelling of their entries.
 - `USUAL_RULES` and `BOOKKEEPING_RULES` in `presentation/stops/counterexample/cause.py`
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Mapping
 from enum import StrEnum

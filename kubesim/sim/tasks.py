@@ -3,8 +3,6 @@
 asyncio keeps tasks in a set, so the order in which a group cancels them depends on memory addresses.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine, Generator
 from traceback import walk_tb

@@ -8,8 +8,6 @@ SimLoop schedules its next turn. The operating system's scheduler decides nothin
 of Python are not explored.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import sys

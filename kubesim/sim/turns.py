@@ -8,8 +8,6 @@ A step skips idle time. Where it does so also depends on the timers of the page'
 skipped intervals: see `replay_skip`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time as wall

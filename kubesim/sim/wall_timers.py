@@ -4,8 +4,6 @@ Virtual time may run a thousand times faster than the wall clock or be paused, a
 timeout. One thread sleeps until the next deadline and passes the callback to the loop. Virtual runs do not use this.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time as wall

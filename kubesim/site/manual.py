@@ -3,8 +3,6 @@
 The static site, the course server and `kubesim manual` all show these pages.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections import Counter

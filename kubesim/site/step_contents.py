@@ -1,7 +1,5 @@
 """What the cache needs to know about a step's files: their contents, and whether its run depends on more."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable

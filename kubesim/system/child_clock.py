@@ -11,8 +11,6 @@ shows the timeout of that call. A signal interrupts the call, and Go then reads 
 This works only on Linux on x86-64. `why_unavailable` checks it.
 """
 
-from __future__ import annotations
-
 import ctypes
 import math
 import mmap

@@ -1,7 +1,5 @@
 """Detects on Linux whether the processes that a program has started, such as `kubectl`, are still working."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import suppress

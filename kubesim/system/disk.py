@@ -1,7 +1,5 @@
 """Syncs files and directories, so that they survive a power failure."""
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

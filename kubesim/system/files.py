@@ -1,7 +1,5 @@
 """File locks, private files, and the file operations that behave differently on Windows."""
 
-from __future__ import annotations
-
 import os
 import stat
 import sys

@@ -3,8 +3,6 @@
 Upstream: k8s.io/client-go/util/homedir.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path

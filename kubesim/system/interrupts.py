@@ -1,7 +1,5 @@
 """Turns SIGTERM and SIGHUP into Ctrl-C, so that a command has one way to clean up, even if it cannot print any more."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Limits on the CPU time, the memory, the file sizes and the open files of this process."""
 
-from __future__ import annotations
-
 import faulthandler
 import signal
 import sys

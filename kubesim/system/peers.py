@@ -1,7 +1,5 @@
 """Finds out whether a loopback connection comes from this user, which only Linux reveals."""
 
-from __future__ import annotations
-
 import ipaddress
 import os
 import sys

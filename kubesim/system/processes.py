@@ -1,7 +1,5 @@
 """Starts, finds, signals and kills processes."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """Sockets: pairs within a process, free and reserved loopback ports, and the errors of connections."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

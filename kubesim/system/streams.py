@@ -1,7 +1,5 @@
 """The encoding of the standard streams."""
 
-from __future__ import annotations
-
 import os
 import sys
 from io import TextIOWrapper

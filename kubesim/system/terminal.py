@@ -1,7 +1,5 @@
 """Keyboard input: the terminal's raw mode, and reading standard input without blocking the event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import stat

@@ -1,7 +1,5 @@
 """The TLS context for a certificate authority that the user provides."""
 
-from __future__ import annotations
-
 import ssl
 
 

@@ -1,7 +1,5 @@
 """The functions of the Windows API that the standard library does not expose."""
 
-from __future__ import annotations
-
 import ctypes
 import struct
 from ctypes import wintypes

@@ -3,8 +3,6 @@
 asyncio's default loop on Windows, the proactor, has subprocesses, but no `add_reader` and no selector for virtual time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -4,8 +4,6 @@ It reads messages from standard input: the locations of modules, the function to
 It answers each task on standard output. It exits as soon as the parent closes the input or dies.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 import pickle

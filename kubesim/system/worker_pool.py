@@ -5,8 +5,6 @@ not import the main script again. It does not receive the terminal's Ctrl-C: it 
 this process dies.
 """
 
-from __future__ import annotations
-
 import io
 import pickle
 import subprocess

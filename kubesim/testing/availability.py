@@ -6,8 +6,6 @@
 A Service is named NAME or NAMESPACE/NAME.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from operator import methodcaller

@@ -4,8 +4,6 @@ The coroutines of a test's cluster are noted when they are created, so they are 
 any other coroutine, such as a helper of the test, Python's warning is enough if it names the line of the call.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import linecache

@@ -4,8 +4,6 @@ Both are notes. The error's message stays the same for all runs that break one c
 A counterexample does not store the notes, because a value may come from a Secret.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from traceback import walk_stack
 

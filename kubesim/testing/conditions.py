@@ -7,8 +7,6 @@ A test does not pass while a condition is undecided: it waits for an effect that
 missing. Under `simulate`, conditions end when the cluster has settled after the test's body, before any cleanup.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import math

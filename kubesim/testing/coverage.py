@@ -1,7 +1,5 @@
 """Reports what a passing `simulate` test covered, so that a test that tried nothing is noticed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from itertools import islice

@@ -1,7 +1,5 @@
 """`crd` loads a custom kind from its CustomResourceDefinition, with strategies that generate its objects."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """The errors that kubesim raises in a test. Their messages are complete, so failures show no traceback."""
 
-from __future__ import annotations
-
 import sys
 import traceback
 from collections.abc import Collection

@@ -3,8 +3,6 @@
 The pytest plugin imports this module for every test of an environment, so it imports nothing of the simulator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

@@ -4,8 +4,6 @@ Faults are addressed by the number of a write, not by time: the writes of one re
 crash between two of them finds the most bugs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from operator import attrgetter
 

@@ -4,8 +4,6 @@
 `explore=faults.everything() - faults.deleted_objects()`
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from functools import wraps
 from itertools import chain, islice, takewhile, zip_longest

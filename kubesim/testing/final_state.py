@@ -3,8 +3,6 @@
 A level-triggered controller reaches the same final state regardless of the faults along the way.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """Detects a hot loop, in which a controller's own writes trigger its next ones, long before the livelock limit."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from itertools import takewhile

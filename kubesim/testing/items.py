@@ -1,7 +1,5 @@
 """What kubesim reads from a pytest item."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any

@@ -1,7 +1,5 @@
 """Tracks which replica of an operator is the leader, from the Leases that the replicas write."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.api.resources import Resource

@@ -1,7 +1,5 @@
 """Runs the commands of a state machine, and separates the cluster's refusals from mistakes in the test."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 from typing import NoReturn

@@ -3,8 +3,6 @@
 Hypothesis starts a search with small examples. Here every choice comes from uniform random bytes instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import ContextVar

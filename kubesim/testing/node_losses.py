@@ -1,7 +1,5 @@
 """Keeps a test's wait from ending on the state before a node failure that is still unnoticed (ADR 83)."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Awaitable, Callable, Collection
 from typing import Any, NamedTuple

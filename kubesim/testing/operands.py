@@ -3,8 +3,6 @@
 Only a failure pays for that. A copy of the function that notes its operands is compiled from its source and called.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

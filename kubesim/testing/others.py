@@ -3,8 +3,6 @@
 This catches operators that rely on the garbage collector, the scheduler or a kubelet being fast.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from functools import partial
 from typing import Any

@@ -4,8 +4,6 @@ A missing object or field is a finding: `pods()[0]` without a Pod, or `["nodeNam
 name or a wrong type fails on every cluster.
 """
 
-from __future__ import annotations
-
 import ast
 import difflib
 import re

@@ -1,7 +1,5 @@
 """The standard output and error of a user's program, as lines in the trace."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Callable
 from typing import Any, TextIO

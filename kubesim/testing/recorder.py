@@ -1,7 +1,5 @@
 """Records a cluster that no scenario drives, in the format of `kubesim run --trace`."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from io import BytesIO
 

@@ -1,7 +1,5 @@
 """Finds a line of a state machine whose command never succeeds, although the line ignores that."""
 
-from __future__ import annotations
-
 import linecache
 from collections import Counter
 from collections.abc import Iterator

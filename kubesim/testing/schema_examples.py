@@ -1,7 +1,5 @@
 """Small values that the structural schema of a CustomResourceDefinition allows. Patterns are ignored."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -3,8 +3,6 @@
 CEL rules, oneOf, anyOf and allOf are ignored: filter out objects that violate them, or the API server rejects them.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The settings of Hypothesis for tests in which every example gets a new cluster."""
 
-from __future__ import annotations
-
 from hypothesis import HealthCheck, Phase, settings
 
 from kubesim.private_names.hypothesis_plugin import is_chosen

@@ -4,8 +4,6 @@ The cluster runs on a loop in a separate thread. A test uses the API like any ot
 loop with `run`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

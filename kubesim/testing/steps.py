@@ -3,8 +3,6 @@
 A transport between the test and the API server does this transparently.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable

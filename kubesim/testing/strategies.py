@@ -3,8 +3,6 @@
 Use them with `@given(deployments(), fault_schedules(nodes=3))`.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import Any, NamedTuple

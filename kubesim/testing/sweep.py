@@ -4,8 +4,6 @@ A run's result depends only on its seed and settings, so any process or machine 
 `kubesim.testing.sweep_runs` for the workers and `kubesim.testing.sweep_results` for the analysis.
 """
 
-from __future__ import annotations
-
 import io
 from collections.abc import Sequence
 from contextlib import redirect_stderr, redirect_stdout

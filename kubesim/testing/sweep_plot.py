@@ -1,7 +1,5 @@
 """Plots the figures of a sweep as SVG: a dot for each run, and a column for each combination of settings."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from html import escape
 from statistics import median

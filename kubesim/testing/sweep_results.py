@@ -1,7 +1,5 @@
 """The results of a sweep: a file with one JSON line per run, and their summary."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from statistics import median

@@ -1,7 +1,5 @@
 """The planned runs of a sweep, their outcomes, and the workers that execute them."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections import deque

@@ -1,7 +1,5 @@
 """A pytest plugin that runs one test repeatedly in a single session, each time with another seed."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Generator, Sequence
 from numbers import Real

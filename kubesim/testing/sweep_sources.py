@@ -1,7 +1,5 @@
 """The user's files on which a sweep depends. Results for another version of them would prove nothing."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from contextlib import suppress

@@ -5,8 +5,6 @@ and missing fields are never ignored. Values that keep changing, such as a perio
 ignored, because they depend on how long a run lasted.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from itertools import takewhile

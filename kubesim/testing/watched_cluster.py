@@ -1,7 +1,5 @@
 """What a test's cluster watches: missing `await`s, lost nodes, witnesses, and the kinds that the observer omits."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Collection
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Notes whether the owners, the causes, the requests and the Pods that a test names occur in one cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from traceback import walk_stack

@@ -3,8 +3,6 @@
 Use them with `@given(workloads(), fault_schedules(nodes=3))`.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from hypothesis import strategies as st

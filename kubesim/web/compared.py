@@ -3,8 +3,6 @@
 Everything except the timelines is plain HTML and readable without JavaScript. All text from a recording is escaped.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from difflib import SequenceMatcher

@@ -1,7 +1,5 @@
 """Renders the comparison of several lessons as one page: a table, then the expectations of each lesson."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from html import escape
 

@@ -3,8 +3,6 @@
 Each is shown as a drawing and as a table, for printing, searching and screen readers. All text is escaped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from html import escape
 

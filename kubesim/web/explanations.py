@@ -1,7 +1,5 @@
 """What the panel of a recording shows about an object: `kubesim why` at each stop, and its Events."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The stops of a recording as the page needs them: with rendered Markdown, and the frames of their figures."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -4,8 +4,6 @@ Revisions share most of their text. So each manifest is split into pieces, one p
 `status`, and each distinct piece is encoded and stored once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubesim.api import json_codec

@@ -5,8 +5,6 @@ and a page needs no sanitizer. Links lead only to http, https and mailto URLs, a
 page loads nothing from other servers.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from functools import lru_cache

@@ -4,8 +4,6 @@ Each frame is a patch to the previous one of its figure. A patch is `[value]` to
 an object with a patch for each changed field or index.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -4,8 +4,6 @@ The run's data is compressed and encoded, so no user text appears in the markup;
 Content Security Policy allows only the page's own script and style, which a report identifies by their hashes.
 """
 
-from __future__ import annotations
-
 import gzip
 import re
 from base64 import b64encode

@@ -4,8 +4,6 @@ The drawings use the same view model as the web page (`presentation.picture`). T
 they work in an <img>. Their colours are plain CSS rules, which drawing programs understand.
 """
 
-from __future__ import annotations
-
 import math
 import re
 import textwrap

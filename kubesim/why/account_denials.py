@@ -1,7 +1,5 @@
 """Reports a recent RBAC denial in the answer about a ServiceAccount, or about a Pod or workload that uses it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import takewhile
 

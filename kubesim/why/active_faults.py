@@ -1,7 +1,5 @@
 """Replays the injected faults of a history, to find those that are still in effect and what they break."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Sequence
 from itertools import combinations, product

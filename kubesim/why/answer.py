@@ -7,8 +7,6 @@ the object's status (`reports.py`) and its log (`evidence.py`). `summary.py` sel
 `diagnosis.py` the root cause.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Compares an object with the manifest that `kubectl apply` has stored in it, and finds the fields that apply keeps."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice, takewhile
 from typing import Any

@@ -3,8 +3,6 @@
 A Service and an HPA need the Pods of a workload, and a Pod may need a request to succeed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -5,8 +5,6 @@ An owner that is not waiting can still have dependents that are, such as a Repli
 Objects with equal explanations are reported once, and no object is visited twice.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from itertools import takewhile

@@ -5,8 +5,6 @@ that the object itself states, is worded as a reason. The change that triggered 
 before it. For a writer that records no decisions, such as a user's operator, the chain says who wrote what and ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 

@@ -1,7 +1,5 @@
 """Decisions that the API server makes only on request, computed with its own pure functions from the stored state."""
 
-from __future__ import annotations
-
 from kubesim.api.meta import controller_of
 from kubesim.api.stored import Stored
 from kubesim.apiserver.access import API_SERVER_NAME

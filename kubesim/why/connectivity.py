@@ -3,8 +3,6 @@
 It adds to the findings of `inspection/` those that follow from the objects alone, which can be computed in a thread.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Explains the mirror Pods of the control plane: a broken manifest, and components that outlive their node."""
 
-from __future__ import annotations
-
 from kubesim.api.meta import field
 from kubesim.api.services import MIRROR_POD
 from kubesim.api.stored import Stored

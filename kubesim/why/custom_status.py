@@ -1,7 +1,5 @@
 """Finds the custom resources whose status no controller has written. kubesim runs no controller that is in a Pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.meta import field

@@ -1,7 +1,5 @@
 """Says when a closed port may come from kubesim's description of an image, and not from the user's manifest."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubesim.api.image_names import DEFAULT_TAG, split_image

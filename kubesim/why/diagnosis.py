@@ -3,8 +3,6 @@
 A fact names its own subject. The subject of a decision is the workload that it is about, unless its rule is in SHARED.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 

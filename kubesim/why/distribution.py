@@ -1,7 +1,5 @@
 """Facts about how running Pods are distributed over the nodes, and why."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from itertools import takewhile

@@ -3,8 +3,6 @@
 No component decides anything when they change later, so there is no decision to report.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import takewhile
 from pathlib import PurePosixPath

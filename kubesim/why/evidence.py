@@ -3,8 +3,6 @@
 The kubelet records this evidence with its decisions. `crashes.py` and `probe_failures.py` describe it.
 """
 
-from __future__ import annotations
-
 import re
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Adds the facts that no decision states to the reasons for an object's state."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from itertools import takewhile
 

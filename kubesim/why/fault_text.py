@@ -1,7 +1,5 @@
 """Describes injected faults, and how to end them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.history.narration.latencies import describe_latency

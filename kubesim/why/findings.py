@@ -1,7 +1,5 @@
 """What `why` finds by looking for faults that no status reports and that no request has met yet."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import msgspec

@@ -3,8 +3,6 @@
 A workload stands for its Pods. An object that depends on a troubled one, such as a Service, is listed with it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from enum import IntEnum
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Explains an Ingress that no controller serves, or whose backends cannot take requests."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.api.services import balancer_addresses

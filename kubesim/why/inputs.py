@@ -4,8 +4,6 @@ A controller compares states. Its sync may be triggered by a retry, by a restart
 Pod, so the trigger does not always lead to the cause.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator
 from heapq import nlargest

@@ -1,7 +1,5 @@
 """Notes that a database or a message broker without a persistent volume has lost its data with an earlier Pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from heapq import nlargest
 from itertools import islice

@@ -1,7 +1,5 @@
 """What has happened to a node: its last power cycle, its last outage, and the Pods that were evicted from it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 from typing import NamedTuple

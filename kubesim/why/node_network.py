@@ -1,7 +1,5 @@
 """Finds the faults of kube-proxy and of the links between nodes, which no status shows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import combinations
 

@@ -3,8 +3,6 @@
 `obstacles` are facts that keep components from acting at all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from msgspec import convert

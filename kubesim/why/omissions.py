@@ -1,7 +1,5 @@
 """Reports what kubesim does not simulate in an object, so that its state is not mistaken for Kubernetes' behaviour."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import takewhile
 

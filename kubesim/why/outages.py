@@ -1,7 +1,5 @@
 """Finds the components and nodes that are down or cut off, from the injected faults and the nodes' heartbeats."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice, takewhile
 

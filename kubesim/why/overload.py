@@ -1,7 +1,5 @@
 """Reports overloaded containers. Their Pods are Running and ready, so no status shows the problem."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Facts about what keeps, replaces or protects an object: its owner, its consumers and its PDB."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubesim.api.conditions import condition, is_active

@@ -5,8 +5,6 @@ conntrack entry, so tracing does not change the run. If it fails, the cluster's 
 Pod had the address, and when it was deleted.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from typing import Any

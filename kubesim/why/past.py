@@ -7,8 +7,6 @@ The answers about all objects of a history must not each read all objects. They 
 and what is the same for many of them is `shared`.
 """
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence

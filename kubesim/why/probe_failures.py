@@ -1,7 +1,5 @@
 """Describes a failed probe: what it asked, what it got, and where the container does listen."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

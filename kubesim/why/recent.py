@@ -4,8 +4,6 @@ The latest decision about such an object only says that there is nothing to reco
 to no decision at all, and the choice of a Pod to delete is a decision about that Pod, not about its owner.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice, takewhile
 from typing import NamedTuple

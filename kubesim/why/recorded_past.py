@@ -1,7 +1,5 @@
 """The history in a recording. All its objects are decoded already, so lookups use indexes."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile

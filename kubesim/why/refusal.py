@@ -1,7 +1,5 @@
 """Answers `kubesim why refusal`. The API server records every request that the authorizer denies."""
 
-from __future__ import annotations
-
 from kubesim.apiserver.auth.attributes import forbidden_message
 from kubesim.history.narration.events import Line, What
 from kubesim.history.narration.words import format_line

@@ -1,7 +1,5 @@
 """Finds the objects that are related to another one, without reading all objects of their kind."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from kubesim.api.meta import controller_of, field

@@ -1,7 +1,5 @@
 """Puts the cause first in a chain of reasons, and removes the statements that add nothing to it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Replaces or removes the general remedy of a rule, based on facts that its component does not consider."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Decides whether the Pods that stay Terminating on a failed node still explain the state of their workload."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.conditions import is_ready

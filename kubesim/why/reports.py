@@ -4,8 +4,6 @@ They are the only source for real clusters and older recordings, which have no d
 come first, because a dry run lacks its webhooks, registries and volumes.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """The root cause of a problem. Two problems are the same if their root causes have the same identity."""
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.sim import DecisionRecord

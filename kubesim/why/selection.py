@@ -1,7 +1,5 @@
 """Facts about the Pods that a Service or an HPA selects, if they differ from what its manifest suggests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.conditions import is_active

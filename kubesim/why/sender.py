@@ -1,7 +1,5 @@
 """How the sender of a request finds the address of a host. Packet traces, `why` and a scenario's traffic share it."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import msgspec

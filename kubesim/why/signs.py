@@ -3,8 +3,6 @@
 With these, the overview shows a mistake for which `health.py` has no check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Reports that the scheduler chose a node only because its cache lacked a cordon or a taint of that Node."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from kubesim.api.meta import field

@@ -5,8 +5,6 @@ with the same name, or the object may have been deleted since. Such decisions ar
 its component is down, its deadline has passed, or its component has not processed the latest change to the spec.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import takewhile
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Describes the current state of an object in a few words, such as `has 3 of 4 Pods ready`. It gives no reasons."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 

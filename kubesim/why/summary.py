@@ -1,7 +1,5 @@
 """Selects what `kubesim why` prints without `--verbose`: the state, the cause, the path to it, and the remedy."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple, Protocol
 

@@ -3,8 +3,6 @@
 The attempt is a packet trace (`why/packet.py`), so it is not recorded, and only a slow server makes it take time.
 """
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from typing import NamedTuple

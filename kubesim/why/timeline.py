@@ -1,7 +1,5 @@
 """The timeline of an answer: an object's own changes, a node's outages, and the disruptions of a workload's Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from heapq import nlargest
 from itertools import count, islice

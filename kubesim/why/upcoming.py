@@ -1,7 +1,5 @@
 """Deadlines: when a component decides again if nothing else changes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 

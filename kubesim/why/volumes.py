@@ -1,7 +1,5 @@
 """Explains missing data: files that were written outside a volume, or to a hostPath on another node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import islice
 

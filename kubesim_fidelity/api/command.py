@@ -1,7 +1,5 @@
 """`kubesim fidelity api`: replays generated API requests and lists the most frequent differences."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

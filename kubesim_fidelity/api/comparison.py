@@ -1,7 +1,5 @@
 """Compares two outcomes of an API request, and groups the differences of many cases by their cause."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from enum import StrEnum

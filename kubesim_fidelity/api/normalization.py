@@ -3,8 +3,6 @@
 The recorded responses were normalized by the same rules, so a change here requires a new recording.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

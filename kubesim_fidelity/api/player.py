@@ -1,7 +1,5 @@
 """Sends the requests of a recording to a simulated API server, through its HTTP layer but without sockets."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Awaitable, Callable, Sequence

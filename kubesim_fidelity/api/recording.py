@@ -4,8 +4,6 @@ The first line lists the fixtures, the only requests that store anything. Each f
 with a few edits, sent with `dryRun=All`, and the normalized response of a real API server.
 """
 
-from __future__ import annotations
-
 import gzip
 import zlib
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Replays transcripts with the built-in kubectl. Each case runs in the student shell, in virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import subprocess

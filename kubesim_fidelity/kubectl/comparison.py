@@ -1,7 +1,5 @@
 """Compares the output of each command in a case with the output recorded on a real control plane."""
 
-from __future__ import annotations
-
 import difflib
 import json
 import re

@@ -4,8 +4,6 @@ Each case has its own directory, kubeconfig and namespace, so that cases can run
 starts are killed when it exits.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

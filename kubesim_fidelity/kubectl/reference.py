@@ -1,7 +1,5 @@
 """Generates docs/reference/kubectl.md: the verbs, flags and differences of the built-in kubectl."""
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from typing import NamedTuple

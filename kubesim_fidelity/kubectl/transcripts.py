@@ -6,8 +6,6 @@ control how its output is compared: `until` repeats it until the output matches,
 `grep` and `drop` filter lines, and `managed` keeps managedFields.
 """
 
-from __future__ import annotations
-
 import gzip
 import re
 import zlib

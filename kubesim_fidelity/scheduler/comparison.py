@@ -1,7 +1,5 @@
 """Compares kubesim's scheduling decision for a Pod with the recorded one."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import msgspec

@@ -3,8 +3,6 @@
 After each comparison the recorded outcome is applied, so that one difference does not cause others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubesim.scheduler.evaluation import Evaluation

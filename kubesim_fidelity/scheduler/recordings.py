@@ -3,8 +3,6 @@
 A line has `objects`, which are created first, and `steps`, each a Pod with its outcome. See `Expected`.
 """
 
-from __future__ import annotations
-
 import gzip
 import zlib
 from pathlib import Path

@@ -4,8 +4,6 @@ No task runs here. The cache, snapshot, plugins and algorithm are the scheduler'
 directly instead of by watches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from random import Random
 from typing import Any, cast

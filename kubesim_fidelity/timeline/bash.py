@@ -4,8 +4,6 @@ Processes run in real time. While one runs, virtual time advances at the speed o
 next event. All processes are killed when the scenario ends.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

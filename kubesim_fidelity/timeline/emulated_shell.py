@@ -5,8 +5,6 @@ object to a file (`> FILE`, `$(cat FILE)`), and `bash FILE` for a script with a 
 skipped. As in any shell, a command that the API server rejects does not stop the line.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 import shlex

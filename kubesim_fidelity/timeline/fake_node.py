@@ -5,8 +5,6 @@ Pods with certain labels after how many seconds they run, when they end, in whic
 for how many Pods it holds.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

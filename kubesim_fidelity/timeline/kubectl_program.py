@@ -6,8 +6,6 @@ and parse a YAML file that starts with a brace as JSON. Only these two things ar
 Upstream: KEP-2702 (autoscale), k8s.io/apimachinery/pkg/util/yaml (`GuessJSONStream`).
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

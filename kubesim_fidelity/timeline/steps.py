@@ -1,7 +1,5 @@
 """Takes the steps of a timeline's scenario on a simulated or a real cluster, and records what happens."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 from typing import Any, Protocol

@@ -1,7 +1,5 @@
 """Reads one recording, replays it and compares the result."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any

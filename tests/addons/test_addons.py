@@ -1,7 +1,5 @@
 """Addons: their API objects and the components that run behind them."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

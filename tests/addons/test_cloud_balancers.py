@@ -1,7 +1,5 @@
 """Services of type LoadBalancer in a cloud: pending, ensured, updated, deleted."""
 
-from __future__ import annotations
-
 from kubesim.addons import Addons
 from kubesim.addons.cloud_balancers import FINALIZER
 from kubesim.api.resources import EVENTS, SERVICES

@@ -1,7 +1,5 @@
 """Cluster Autoscaler: when it adds and removes nodes, how many, its events, and what blocks it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

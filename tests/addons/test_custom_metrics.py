@@ -1,7 +1,5 @@
 """HPAs with Pods, Object and External metrics, and what they report when a metric is missing."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

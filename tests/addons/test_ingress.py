@@ -1,7 +1,5 @@
 """The ingress addon routes external HTTP requests to Services by host and path."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

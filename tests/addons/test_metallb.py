@@ -1,7 +1,5 @@
 """Addresses for Services of type LoadBalancer."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.addons import Addons

@@ -1,7 +1,5 @@
 """Dynamic storage: provisioning, attachment, expansion and ephemeral volumes."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import ANY
 

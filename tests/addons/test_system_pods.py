@@ -1,7 +1,5 @@
 """What addons put into kube-system: Pods without a controller, and the Service kube-dns."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.addons import ADDONS, Addons

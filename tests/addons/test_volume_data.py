@@ -1,7 +1,5 @@
 """Where the data of a volume is, who may write it, and what happens to it when its Pod moves."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The requests and limits of a whole Pod."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.quota.amounts import pod_limits, pod_requests, texts, with_status_resources

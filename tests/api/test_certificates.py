@@ -1,7 +1,5 @@
 """How OpenSSL and Go verify certificates."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

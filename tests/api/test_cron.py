@@ -1,7 +1,5 @@
 """Cron schedules: when they are due, and how invalid ones are rejected."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """From requests to paths, queries and bodies, as client-go writes them, and from responses to objects."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Image names: what `nginx` is short for."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.image_names import (

@@ -1,7 +1,5 @@
 """The exact bytes of JSON. Template hashes, and therefore the names of Pods, depend on them."""
 
-from __future__ import annotations
-
 import json
 from pathlib import PurePosixPath
 

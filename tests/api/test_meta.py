@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field, owner_reference, with_fields
 

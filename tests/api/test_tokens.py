@@ -1,7 +1,5 @@
 """Verifying tokens with a public key."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from types import NoneType
 from typing import Any, get_args, get_origin
 

@@ -1,7 +1,5 @@
 """An API server on a real etcd member, called directly without a transport."""
 
-from __future__ import annotations
-
 import asyncio
 from types import TracebackType
 from typing import Any, Self

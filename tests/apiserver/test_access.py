@@ -1,7 +1,5 @@
 """Authentication and authorization."""
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import json

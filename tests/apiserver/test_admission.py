@@ -1,7 +1,5 @@
 """Admission plugins, each through a whole request."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

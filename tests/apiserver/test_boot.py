@@ -1,7 +1,5 @@
 """The objects that the API server stores about itself in a served cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import json

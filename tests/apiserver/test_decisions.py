@@ -1,7 +1,5 @@
 """The decisions of the API server: evictions, admission and deletion."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """When a watch gets 410 Gone. The numbers of the first three tests are from a real kube-apiserver v1.34.3."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

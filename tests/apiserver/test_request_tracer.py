@@ -1,7 +1,5 @@
 """The trace of requests and watches, and the steps that the picture builds from it."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

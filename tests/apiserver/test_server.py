@@ -1,7 +1,5 @@
 """Requests through the whole API server, and the objects that exist when it starts."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

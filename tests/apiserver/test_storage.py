@@ -1,7 +1,5 @@
 """Objects with a TTL, an API server whose connection to etcd is slow, and values written with etcdctl."""
 
-from __future__ import annotations
-
 import asyncio
 from types import SimpleNamespace
 from typing import Any

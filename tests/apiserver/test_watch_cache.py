@@ -1,7 +1,5 @@
 """A watch never has a gap: a cache that has missed changes ends its watches, so that their clients resume or relist."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

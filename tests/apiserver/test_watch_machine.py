@@ -4,8 +4,6 @@ Each watcher begins with a list, at any moment, and applies its events. At the e
 with its selector shows; on the way its revisions only grow, nothing is added twice and nothing unknown changes.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

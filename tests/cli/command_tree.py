@@ -1,7 +1,5 @@
 """All commands that --help lists, at any depth."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import click

@@ -1,7 +1,5 @@
 """Fixtures that run the CLI in this process, and a small scenario for it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Bad input: one clear sentence with file, line and field, exit code 2, never a traceback."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

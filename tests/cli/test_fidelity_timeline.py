@@ -1,7 +1,5 @@
 """`kubesim fidelity timeline`, with kubectl emulated."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Files that would take unbounded time or memory: every command rejects them in one sentence."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Which lessons and exercises the pre-commit hooks run."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

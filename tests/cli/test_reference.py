@@ -1,7 +1,5 @@
 """The command reference is generated from the help of the commands."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

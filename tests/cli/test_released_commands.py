@@ -3,8 +3,6 @@
 commands.json has the commands and options in the manual of 0.7.0, and options of minikube that kubesim ignores.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The values of Secrets reach no recording, report or message, and the files that can hold them are private."""
 
-from __future__ import annotations
-
 import gzip
 import os
 import re

@@ -1,7 +1,5 @@
 """A teacher's course and drills, a recording, and students' results of earlier releases. Never regenerate them."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

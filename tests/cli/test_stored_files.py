@@ -3,8 +3,6 @@
 Never regenerate them. Stored clusters are tested in tests/serve/daemon/test_state.py and test_stored_profiles.py.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

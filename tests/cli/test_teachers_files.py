@@ -1,7 +1,5 @@
 """Scenarios and Compose files as a teacher writes them on the first try: each gives the intended result."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A minimal API server for the client's tests. It stores, lists and watches objects, and compacts on demand."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """The client's methods, with an API server."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.resources import CONFIG_MAPS, NAMESPACES, SELF_ACCESS_REVIEWS

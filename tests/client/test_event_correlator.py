@@ -1,7 +1,5 @@
 """The correlator against what a real deployment-controller wrote during a rollout (rolling-update-default)."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The event recorder: which Events are written, aggregated or dropped."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any, Literal

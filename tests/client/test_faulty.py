@@ -1,7 +1,5 @@
 """A transport that injects faults according to rules."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

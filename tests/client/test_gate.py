@@ -1,7 +1,5 @@
 """The gate holds the writes of components while everything else continues."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """The in-process transport to the API server, and how network faults affect it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Informers: the local cache of the cluster's objects in each process."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

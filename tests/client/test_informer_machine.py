@@ -1,7 +1,5 @@
 """An informer compared with its store, under random writes and random watch faults."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Leader election with a Lease."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

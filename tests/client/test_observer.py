@@ -1,7 +1,5 @@
 """The observer publishes every change once, in the order of revisions, at the end of the instant."""
 
-from __future__ import annotations
-
 import io
 from typing import Any
 

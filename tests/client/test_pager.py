@@ -1,7 +1,5 @@
 """Lists in pages."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.errors import ExpiredError

@@ -1,7 +1,5 @@
 """The index of Pods by label returns the same result as a scan, with less work."""
 
-from __future__ import annotations
-
 from typing import Any, cast
 
 from hypothesis import given

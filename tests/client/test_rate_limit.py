@@ -1,7 +1,5 @@
 """The rate limiters that delay retries."""
 
-from __future__ import annotations
-
 import asyncio
 
 from kubesim.client import BucketRateLimiter, ItemExponentialFailureRateLimiter, MaxOfRateLimiter

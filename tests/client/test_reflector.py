@@ -1,7 +1,5 @@
 """The reflector: list, watch, and recovery from failures."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

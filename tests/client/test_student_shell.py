@@ -1,7 +1,5 @@
 """The student's shell: kubectl among other programs, at a terminal and in scripts."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence

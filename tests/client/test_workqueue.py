@@ -1,7 +1,5 @@
 """The queue between informers and workers."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

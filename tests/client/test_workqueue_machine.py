@@ -1,7 +1,5 @@
 """The work queue against a plain model, in random orders of operations."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

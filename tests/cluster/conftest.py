@@ -1,7 +1,5 @@
 """Shared fixtures and helpers for the tests of a whole cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """API server failures: clients fail over to another server or wait for a restart, and nothing is lost or duplicated."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """ResourceQuotas, PodDisruptionBudgets and PVC protection in a whole cluster."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """What keeps working when a control plane component crashes, and how it recovers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

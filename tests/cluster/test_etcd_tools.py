@@ -1,7 +1,5 @@
 """etcdctl and etcdutl in the etcd Pod use the cluster's etcd."""
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """Skipping idle time must not change a run: the same writes at the same times, apart from heartbeats."""
 
-from __future__ import annotations
-
 import io
 import re
 from pathlib import Path

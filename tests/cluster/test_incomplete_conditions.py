@@ -1,7 +1,5 @@
 """A client may write an incomplete condition. The component that owns the condition must accept it."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.errors import InvalidError

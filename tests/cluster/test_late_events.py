@@ -4,8 +4,6 @@ A cache may not yet show what its controller has just written. A controller that
 releases a volume that is in use, or counts too few objects, and only on a busy machine.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """Logs, exec, attach and ports of Pods, from a client through apiserver and kubelet to a simulated container."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Nodes and kubelets that crash, are partitioned, recover or are deleted: how and when the control plane reacts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The public API of SimCluster: commands, time, and reading the current state and the history."""
 
-from __future__ import annotations
-
 import asyncio
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """Which images a cluster can run."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Helpers that create and inspect Pods on a cluster, as a student would."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

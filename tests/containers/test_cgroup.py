@@ -1,7 +1,5 @@
 """What a container reads about its own limits."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.resources import PODS

@@ -1,7 +1,5 @@
 """Redis, MySQL and PostgreSQL with their clients."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What learners try in their first hour, one test for each kind."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.resources import EVENTS, SECRETS

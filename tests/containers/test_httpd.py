@@ -1,7 +1,5 @@
 """Apache httpd serves the files in its container."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.resources import PODS

@@ -1,7 +1,5 @@
 """An idle program uses 1m of CPU, but a behaviour that a user writes has the default 10m."""
 
-from __future__ import annotations
-
 import json
 
 import msgspec

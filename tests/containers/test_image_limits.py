@@ -1,7 +1,5 @@
 """What a container shows of its image and its processes, and the notices where kubesim does not know them."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.containers.conftest import Pods

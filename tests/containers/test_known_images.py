@@ -1,7 +1,5 @@
 """The table of known images: every row can be parsed and is valid."""
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -1,7 +1,5 @@
 """The current file of a container's log."""
 
-from __future__ import annotations
-
 import tracemalloc
 
 from kubesim.api.session import STDERR, STDOUT

@@ -1,7 +1,5 @@
 """nginx follows its configuration."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.containers.environment import ContainerEnvironment, File

@@ -1,7 +1,5 @@
 """Predicting how process 1 of a container exits, before it starts."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.containers.known_images import known_image

@@ -1,7 +1,5 @@
 """/proc/1/status: what a container may do, as its security context says."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.stored import Object

@@ -1,7 +1,5 @@
 """Where a container's behaviour comes from."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

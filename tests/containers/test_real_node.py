@@ -1,7 +1,5 @@
 """Behavior of a real node that the recorded cases of `tests/fidelity/test_node.py` do not cover."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.resources import EVENTS

@@ -1,7 +1,5 @@
 """The responses of containers, their resource usage, and their behavior when a dependency is unreachable."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

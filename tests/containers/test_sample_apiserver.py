@@ -1,7 +1,5 @@
 """An extension API server that runs in a Pod: the API server proxies requests to it."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.errors import AlreadyExistsError, ApiError, ConflictError, NotFoundError

@@ -1,7 +1,5 @@
 """Servers that exit when they start: they daemonize, or their port is in use."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.stored import Object

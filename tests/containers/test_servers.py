@@ -1,7 +1,5 @@
 """Servers fail as on a real cluster, and report what is not simulated."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import Mock
 

@@ -1,7 +1,5 @@
 """How long deleting a Pod takes, depending on its process 1."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.containers.profile import PLAUSIBLE

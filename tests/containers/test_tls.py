@@ -1,7 +1,5 @@
 """TLS between containers: which certificate a server presents, and how clients verify it."""
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 import ssl

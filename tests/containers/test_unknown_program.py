@@ -1,7 +1,5 @@
 """Programs that are not simulated, and known ones where an exit is expected: in Jobs and init containers."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

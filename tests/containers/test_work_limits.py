@@ -1,7 +1,5 @@
 """No pattern, statement or Python program keeps a simulated server, and with it the event loop, busy without bound."""
 
-from __future__ import annotations
-
 import ast
 from fnmatch import fnmatchcase
 

@@ -1,7 +1,5 @@
 """The two test environments for controllers, and factories for their objects."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """A real API server and etcd with selected controllers, and kubelets that only send heartbeats."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from types import TracebackType

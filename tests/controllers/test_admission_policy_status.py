@@ -1,7 +1,5 @@
 """The status of admission policies: type checking of their expressions."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, VALIDATING_POLICIES

@@ -1,7 +1,5 @@
 """Controllers that handle every kind also discover custom resources."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

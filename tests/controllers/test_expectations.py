@@ -1,7 +1,5 @@
 """Expectations: the creations and deletions that a controller has requested but not yet observed."""
 
-from __future__ import annotations
-
 from kubesim.controllers.expectations import EXPECTATIONS_TIMEOUT_SECONDS, Expectations
 
 

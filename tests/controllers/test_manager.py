@@ -1,7 +1,5 @@
 """The controller manager: leader election, its controllers and their identities."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

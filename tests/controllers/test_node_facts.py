@@ -1,7 +1,5 @@
 """What controllers write to Nodes: the Pod CIDR, and the TTL for objects that the kubelet caches."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.resources import EVENTS, NODES, PODS

@@ -1,7 +1,5 @@
 """Owner references: adopting and releasing objects."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec.structs import replace

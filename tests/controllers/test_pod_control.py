@@ -1,7 +1,5 @@
 """Creating many Pods for one owner."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -1,7 +1,5 @@
 """Which Pods a ReplicaSet deletes first."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Values that are computed once per revision of a Pod."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given

@@ -1,7 +1,5 @@
 """StatefulSets and DaemonSets on a whole cluster: identity, order, nodes, revisions."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A test cluster for workload controllers: a real API server and etcd, the controllers, and fake nodes."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Tests here need programs that pip does not install. Where one is missing: a failure in CI, else a skip."""
 
-from __future__ import annotations
-
 import fcntl
 import importlib.util
 import json

@@ -1,7 +1,5 @@
 """Which keys a user may read and write, and the persistence of users and roles."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.etcd import Member

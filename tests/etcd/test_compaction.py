@@ -1,7 +1,5 @@
 """Compaction: what can still be read, and the errors for compacted revisions."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.etcd import (

@@ -1,7 +1,5 @@
 """Deleting keys: tombstones and generations."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.etcd import (

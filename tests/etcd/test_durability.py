@@ -1,7 +1,5 @@
 """An acknowledged write survives `kill -9` at any moment, and a full disk."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """etcd errors: their class hierarchy and their messages."""
 
-from __future__ import annotations
-
 from kubesim.etcd import EtcdError, RequestTimedOutError
 from kubesim.etcd import errors as module
 

@@ -1,7 +1,5 @@
 """A store that follows another one, revision by revision."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Leases on virtual time, through a member."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

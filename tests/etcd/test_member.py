@@ -1,7 +1,5 @@
 """An etcd member on the simulated network, with and without latency and faults."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine
 from typing import Any

@@ -1,7 +1,5 @@
 """The fast path for the transaction that the API server sends for every write."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

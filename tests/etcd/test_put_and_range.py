@@ -1,7 +1,5 @@
 """Writing keys, and reading them at the current and at earlier revisions."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.etcd import (

@@ -1,7 +1,5 @@
 """Ranges sorted by something other than the key, and narrowed by revision."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.etcd import KeyValue, MvccStore, PutRequest, RangeOptions, RangeRequest, SortOrder, SortTarget

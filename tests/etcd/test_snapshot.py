@@ -1,7 +1,5 @@
 """Restoring a store from the current file format and from that of the first release."""
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 from pathlib import Path

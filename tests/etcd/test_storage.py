@@ -1,7 +1,5 @@
 """What a member stores on disk: every acknowledged write survives a shutdown or a crash."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Compares a member with a simple reference model: a list of dicts, one per revision."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine, Iterable, Sequence
 from itertools import product

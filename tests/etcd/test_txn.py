@@ -1,7 +1,5 @@
 """Transactions: compare, then act, all or nothing."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.etcd import (

@@ -1,7 +1,5 @@
 """The write-ahead log: complete records are read back, incomplete ones are dropped, and damage is reported."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

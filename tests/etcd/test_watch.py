@@ -1,7 +1,5 @@
 """Watches, seen from inside the store: what is reported, in which order, and from which revision on."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.etcd import (

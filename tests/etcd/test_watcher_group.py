@@ -1,7 +1,5 @@
 """The index from a key to its watchers."""
 
-from __future__ import annotations
-
 from hypothesis import given, settings
 from hypothesis import strategies as st
 

@@ -3,8 +3,6 @@
 Usage: write_until_killed.py FOLDER RUN [FILE_BYTES_MAX]
 """
 
-from __future__ import annotations
-
 import resource
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Generated API requests get the responses that a real API server gave."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """feature_gates.yaml says for each of upstream's feature gates whether kubesim follows it."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections import Counter

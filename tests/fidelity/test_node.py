@@ -1,7 +1,5 @@
 """Pods that were recorded on real nodes: every line is ours too, unless the slow machine explains it."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

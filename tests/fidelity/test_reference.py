@@ -1,7 +1,5 @@
 """The coverage reference page is generated from the code."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubesim.cli.coverage.reference import reference

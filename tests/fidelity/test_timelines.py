@@ -1,7 +1,5 @@
 """Replays of recordings from a real control plane must have the same outcome."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Manifests that a student exported from a cluster, or submitted with a backup."""
 
-from __future__ import annotations
-
 from kubesim.api.resources import PODS, SERVICES
 from kubesim.grading.submissions.manifests import overriding_files, without_cluster_state
 from kubesim.kubectl.manifests import parse_manifests

@@ -1,7 +1,5 @@
 """What `kubesim grade` finds in the submissions of a class. No cluster is needed for that."""
 
-from __future__ import annotations
-
 import codecs
 import os
 from collections.abc import Mapping

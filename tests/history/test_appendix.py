@@ -1,7 +1,5 @@
 """A recording has what `why` needs of the kinds that the recorder does not watch, but no value of a Secret."""
 
-from __future__ import annotations
-
 import base64
 import io
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A cluster with an API server, controllers and a scheduler, but without kubelets."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -4,8 +4,6 @@ A completely random object is almost never valid. So the generator starts with a
 random field at a time from the Go types, and keeps each field that a dry run accepts.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64encode

@@ -9,8 +9,6 @@
 After adding commands, run `python -m tests.kubectl.recorded NAME…` to record their output with the real kubectl.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Sequence

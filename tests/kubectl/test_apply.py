@@ -1,7 +1,5 @@
 """`kubectl apply` sets the fields in the manifest, and removes those that were dropped from it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

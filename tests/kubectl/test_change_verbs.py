@@ -1,7 +1,5 @@
 """Verbs that change or delete existing objects."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Verbs that read an object and then write it, while another client writes between the two."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from random import Random
 

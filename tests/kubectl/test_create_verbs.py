@@ -1,7 +1,5 @@
 """`kubectl create` and `kubectl run`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

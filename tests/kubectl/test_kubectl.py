@@ -1,7 +1,5 @@
 """`cluster.kubectl(…)`: text and objects, waiting in virtual time, the table of verbs, and what a step may not do."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 tests/e2e/programs/test_both_kubectls.py compares their output with that of the real kubectl.
 """
 
-from __future__ import annotations
-
 import json
 import tarfile
 from io import BytesIO

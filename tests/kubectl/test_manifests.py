@@ -1,7 +1,5 @@
 """Which manifest files kubectl accepts, and how it reports the location of an error."""
 
-from __future__ import annotations
-
 import codecs
 from pathlib import Path
 from typing import Any

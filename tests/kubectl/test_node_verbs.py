@@ -1,7 +1,5 @@
 """Verbs about nodes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

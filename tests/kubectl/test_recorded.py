@@ -1,7 +1,5 @@
 """The built-in kubectl against what real ones have printed. No kubectl is needed on the machine."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

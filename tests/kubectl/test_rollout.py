@@ -1,7 +1,5 @@
 """`kubectl rollout`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

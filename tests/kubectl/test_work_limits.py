@@ -1,7 +1,5 @@
 """No template or kustomization keeps kubectl, and with it the event loop, busy without bound."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Kubelet admission: the last check before a Pod runs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

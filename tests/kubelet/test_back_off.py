@@ -1,7 +1,5 @@
 """Exponential back-off, as client-go counts it."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.durations import go_duration

@@ -1,7 +1,5 @@
 """Hollow nodes, as used for the recordings of a real control plane."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

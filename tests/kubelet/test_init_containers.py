@@ -1,7 +1,5 @@
 """Init containers and sidecars at exact times."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

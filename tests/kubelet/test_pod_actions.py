@@ -1,7 +1,5 @@
 """What a kubelet does next for a Pod: a pure decision."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

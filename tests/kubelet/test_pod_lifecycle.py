@@ -1,7 +1,5 @@
 """The lifecycle of a Pod on a node, from binding to deletion, at exact times."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

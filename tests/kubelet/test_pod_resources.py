@@ -1,7 +1,5 @@
 """Pod-level resources: `spec.resources`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

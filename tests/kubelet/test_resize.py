@@ -1,7 +1,5 @@
 """In-place Pod resize: when it is applied and when it has to wait."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

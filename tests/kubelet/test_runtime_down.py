@@ -1,7 +1,5 @@
 """A container runtime outage: the node is not ready, but its containers keep running."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

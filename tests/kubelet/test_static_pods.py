@@ -1,7 +1,5 @@
 """Static Pods and their mirror Pods, on a whole cluster."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """A kubelet with the full API server and store: its patches, preconditions, selectors and permissions work."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

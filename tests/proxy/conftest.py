@@ -1,7 +1,5 @@
 """Hand-written Service tables, and helpers that send packets through the rules generated from them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """kube-proxy's health endpoints and warnings."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The rules of mode iptables, line by line, as iptables-save prints them on a node."""
 
-from __future__ import annotations
-
 from kubesim.proxy.iptables_rule import probability
 from kubesim.proxy.table import Table
 

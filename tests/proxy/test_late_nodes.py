@@ -1,7 +1,5 @@
 """A node whose kube-proxy or policy agent receives watch events late."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

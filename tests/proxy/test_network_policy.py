@@ -1,7 +1,5 @@
 """NetworkPolicies in a simulated cluster: which connections are allowed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The listings of modes nftables and ipvs: what nft, ipvsadm, ipset and iptables-save print."""
 
-from __future__ import annotations
-
 from kubesim.proxy.packet import ACCEPT, DROP
 from kubesim.proxy.table import Table
 

@@ -1,7 +1,5 @@
 """All three proxy modes route packets in the same way, with different rules."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.proxy.config import MODES

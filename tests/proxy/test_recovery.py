@@ -1,7 +1,5 @@
 """After random changes and random kube-proxy and node faults, traffic goes only to running Pods."""
 
-from __future__ import annotations
-
 import asyncio
 
 from hypothesis import HealthCheck, given, settings

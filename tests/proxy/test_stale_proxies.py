@@ -1,7 +1,5 @@
 """The Service rules of a node before, during and after a network partition."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """trafficDistribution, from the Service through EndpointSlice hints to the rules of a node."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.resources import ENDPOINT_SLICES, PODS, SERVICES

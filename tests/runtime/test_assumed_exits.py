@@ -1,7 +1,5 @@
 """The doubt about a user's code that kubesim has not run, and whose exit code 0 it has assumed."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

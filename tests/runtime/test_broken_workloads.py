@@ -1,7 +1,5 @@
 """The broken workloads of exercises fail with the messages of a real cluster, and work once they are fixed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

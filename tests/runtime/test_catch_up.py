@@ -1,7 +1,5 @@
 """The event loop keeps running while the log and the files of an old container are computed."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The simulated containerd: sandboxes, containers, images, and what a power cut leaves."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial

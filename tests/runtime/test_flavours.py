@@ -1,7 +1,5 @@
 """containerd, Docker and CRI-O: the same CRI calls, and the differences that users see."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """The host ports of Pods."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

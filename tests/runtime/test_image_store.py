@@ -1,7 +1,5 @@
 """The images of one node, and the addresses of its Pods."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Containers that create Secrets and env files for other containers."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.resources import PODS, SECRETS

@@ -1,7 +1,5 @@
 """Volumes that outlive their Pod: hostPath directories and network storage."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.stored import Object

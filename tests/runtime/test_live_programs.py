@@ -1,7 +1,5 @@
 """A main process that uses the network sees the cluster as it is at the time of each request."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.resources import PODS

@@ -1,7 +1,5 @@
 """Registries: their images, authentication, rate limits and outages."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.runtime import make_registries

@@ -1,7 +1,5 @@
 """Web servers whose pages and configuration are mounted, and volumes that containers share."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

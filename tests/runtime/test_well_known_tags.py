@@ -1,7 +1,5 @@
 """Which tags well-known images have."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.runtime import make_registries

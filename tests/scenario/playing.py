@@ -1,7 +1,5 @@
 """Runs scenarios from the library with all invariants checked."""
 
-from __future__ import annotations
-
 import io
 from dataclasses import dataclass
 from difflib import unified_diff

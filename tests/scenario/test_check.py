@@ -1,7 +1,5 @@
 """Checks select objects, test their fields, and count them."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

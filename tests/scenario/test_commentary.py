@@ -1,7 +1,5 @@
 """The written stops as narration: in a terminal, on a served cluster, and in a page's log."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 

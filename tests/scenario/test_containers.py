@@ -1,7 +1,5 @@
 """Container behavior and registry actions in a scenario file."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The same seed produces a byte-identical run in any process. `make pythons` checks that for every lesson."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

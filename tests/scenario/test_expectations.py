@@ -1,7 +1,5 @@
 """When an expectation is met, and when it has failed permanently."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

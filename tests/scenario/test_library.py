@@ -4,8 +4,6 @@ The narration of each lesson is pinned in the narration.txt next to it. After ch
 a component, run this file with `-k narration --write-narrations`. The change must explain every difference.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

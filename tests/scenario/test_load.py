@@ -1,7 +1,5 @@
 """Every error in a scenario file is reported with its line, its field and a message."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The first lesson, step by step, with the times of a real cluster at default settings; read from the recording."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

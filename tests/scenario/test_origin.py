@@ -1,7 +1,5 @@
 """The field `origin` selects a stored scenario's defaults, and explains a result that differs."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext, suppress
 
 import pytest

@@ -1,7 +1,5 @@
 """Steps that send packets: their results are narrated and can be checked."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The error messages for invalid values in a scenario."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Interactive lessons: replies to answers, and a run on a real terminal."""
 
-from __future__ import annotations
-
 import os
 import pty
 import select

@@ -1,7 +1,5 @@
 """The field reference is generated from the models."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubesim.scenario.reference import reachable, reference

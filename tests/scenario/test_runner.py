@@ -1,7 +1,5 @@
 """Running a scenario: timing, conditions, rejected commands and narration."""
 
-from __future__ import annotations
-
 import asyncio
 from io import BytesIO
 from pathlib import Path

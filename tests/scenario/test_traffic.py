@@ -1,7 +1,5 @@
 """Traffic in scenarios: the requests, their responses, and how they are reported."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

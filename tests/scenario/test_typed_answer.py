@@ -1,7 +1,5 @@
 """Typed answers. tests/js/typed_answer.test.js runs the same cases for the pages."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

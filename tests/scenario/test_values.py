@@ -1,7 +1,5 @@
 """Durations and quantities in a scenario file."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.scenario.values import checked_quantity, parse_duration

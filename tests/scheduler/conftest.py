@@ -1,7 +1,5 @@
 """Small Nodes and Pods, and a `World` that runs the scheduling framework on them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """The scheduling algorithm: how one node is selected from all nodes."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from random import Random

@@ -1,7 +1,5 @@
 """The scheduler cache: assumed Pods, their confirmation, and incremental snapshots."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Which changes may matter to a waiting Pod."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Compares the fast path of Filter and Score with the normal path."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

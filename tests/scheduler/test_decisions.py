@@ -1,7 +1,5 @@
 """The scheduler's decisions: why a Pod is Pending, why it got its node, and why a victim was preempted."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

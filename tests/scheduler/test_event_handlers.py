@@ -1,7 +1,5 @@
 """Watch events move a Pod between three states: queued, assigned and untracked."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A plugin that raises, at each extension point: the Pod is requeued and the scheduler keeps running."""
 
-from __future__ import annotations
-
 import sys
 from functools import partial
 from pathlib import Path

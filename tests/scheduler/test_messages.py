@@ -1,7 +1,5 @@
 """FailedScheduling, word for word."""
 
-from __future__ import annotations
-
 from kubesim.scheduler.fit_error import fit_error, truncate_message
 from kubesim.scheduler.framework.interface import Diagnosis
 from kubesim.scheduler.framework.status import unresolvable, unschedulable

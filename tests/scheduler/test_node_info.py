@@ -1,7 +1,5 @@
 """NodeInfo: the resources and ports that the Pods on a node use."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Shapes: what Pods of one template have in common."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Preemption on a whole cluster, as seen by the victims, the watchers and the preemptor."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Properties that hold for random clusters, like those in the recordings of the real scheduler."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Which event requeues which rejected Pod: the events that plugins register, and their queueing hints."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

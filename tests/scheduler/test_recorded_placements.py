@@ -3,8 +3,6 @@
 tests/golden/scheduler/recordings.jsonl.gz is described in `kubesim_fidelity.scheduler.recordings`.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

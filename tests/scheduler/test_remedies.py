@@ -1,7 +1,5 @@
 """The remedy for a Pending Pod offers a node only if the later filters would accept it too."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.history.decision_text import describe_decision

@@ -1,7 +1,5 @@
 """How the total resource requests of a Pod are calculated."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The scheduler against kubesim's API server: what it writes, and when."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """The order of nodes, and the log of changes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.api.stored import Stored

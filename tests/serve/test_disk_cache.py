@@ -1,7 +1,5 @@
 """The cache of the site, the course server and the search."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import stat

@@ -1,7 +1,5 @@
 """An experiment whose three combinations run in a fraction of a second, with an empty cache."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """All randomness comes from one seed."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from uuid import UUID

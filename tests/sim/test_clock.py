@@ -1,7 +1,5 @@
 """Reading the time."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import UTC, datetime
 

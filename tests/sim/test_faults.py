@@ -1,7 +1,5 @@
 """The fault verbs, and what crashes together."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

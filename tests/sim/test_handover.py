@@ -1,7 +1,5 @@
 """Delivering items with one callback instead of waking a task for each."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

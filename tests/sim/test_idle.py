@@ -1,7 +1,5 @@
 """Skipping idle time on a bare loop."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

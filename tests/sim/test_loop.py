@@ -1,7 +1,5 @@
 """The virtual-time event loop. Exercises the CPython internals that the loop relies on."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import threading

@@ -1,7 +1,5 @@
 """The paced mode (time follows the wall clock) and the paused mode. These are the only tests that wait in real time."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import threading

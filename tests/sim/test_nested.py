@@ -1,7 +1,5 @@
 """A nested simulation runs in slices and does not affect the loop that waits for it."""
 
-from __future__ import annotations
-
 import asyncio
 from itertools import count
 

@@ -1,7 +1,5 @@
 """Messages between named endpoints."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Alternative orders for callbacks that are ready at the same time. Each order is valid and reproducible."""
 
-from __future__ import annotations
-
 import asyncio
 from contextvars import copy_context
 from functools import partial

@@ -1,7 +1,5 @@
 """Pools of processes."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from time import sleep

@@ -1,7 +1,5 @@
 """A simulation has no global state."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections.abc import Callable

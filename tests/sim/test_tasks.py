@@ -1,7 +1,5 @@
 """A group of tasks that ends in order."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

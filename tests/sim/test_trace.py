@@ -1,7 +1,5 @@
 """The trace: records of what happened, and their causes."""
 
-from __future__ import annotations
-
 import asyncio
 
 from kubesim.sim import CAUSES, Record, Simulation, because, merge_causes

@@ -1,7 +1,5 @@
 """An event loop that its caller runs in turns, as the browser version does."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from contextlib import closing

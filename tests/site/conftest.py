@@ -1,7 +1,5 @@
 """Fixtures that run the browser version without a browser, and those of a served cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The search of the manual and the library."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

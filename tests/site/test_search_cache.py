@@ -1,7 +1,5 @@
 """The stored index of the search."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from unittest.mock import Mock

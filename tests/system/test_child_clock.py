@@ -1,7 +1,5 @@
 """The check whether a child's clock can be controlled. tests/e2e runs real Go programs."""
 
-from __future__ import annotations
-
 import math
 import platform
 import sys

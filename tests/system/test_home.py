@@ -1,7 +1,5 @@
 """The home directory of kubectl and minikube."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

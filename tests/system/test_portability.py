@@ -1,7 +1,5 @@
 """Checks on Linux that the code stays portable to Windows. `make windows` runs it there."""
 
-from __future__ import annotations
-
 import ast
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The parts of kubesim.system that run on Linux, including those that were written for Windows."""
 
-from __future__ import annotations
-
 import asyncio
 import fcntl
 import os

@@ -4,8 +4,6 @@
 its Pods and ConfigMaps represent what that controller creates.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

@@ -4,8 +4,6 @@ They add to those in test_simulate.py: state that is kept in memory, logic that 
 actions that are not idempotent.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from kubesim.api.resources import CONFIG_MAPS, NAMESPACES, SERVICES

@@ -1,7 +1,5 @@
 """Small operators and their custom resource for the tests in this directory: a correct one and faulty ones."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.errors import AlreadyExistsError, ApiError, NotFoundError, TransportError

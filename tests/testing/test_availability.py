@@ -1,7 +1,5 @@
 """The conditions and disruptions of `kubesim test app` in tests."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The one-line conditions `always`, `never`, `eventually`, `until` and `leads_to`."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """A counterexample keeps the option `strict_images` of its test."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`crd` creates a kind from a CustomResourceDefinition, and generates objects that the API server accepts."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The replacements for envtest's binaries, started as controller-runtime starts them."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

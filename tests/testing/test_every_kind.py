@@ -1,7 +1,5 @@
 """Unwatched kinds and custom resources can be read, applied and waited for like Pods."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Every kind of request reaches the API server through the test's proxy, and an error of kubesim is never a finding."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The examples are run as their readers would run them."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What a report shows of a child process's output, and which hosts its cluster may call."""
 
-from __future__ import annotations
-
 from io import BytesIO
 
 import pytest

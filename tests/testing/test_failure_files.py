@@ -1,7 +1,5 @@
 """Failure files of an earlier release: a replay passes only if the operator is fixed."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The `cluster` fixture with different styles of tests, and the report of a failure."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.testing.test_plugin import outcomes

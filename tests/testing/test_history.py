@@ -3,8 +3,6 @@
 docs/known-controller-bugs.md has the report of each, and what prevents it today.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

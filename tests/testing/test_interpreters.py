@@ -1,7 +1,5 @@
 """A Python operator runs in kubesim's interpreter, and kubesim says so where that matters."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`explore="all"` finds the bugs of operators that pass ordinary tests, and passes their fixed versions."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """kubesim's own controllers and its scheduler, explored like any operator."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 

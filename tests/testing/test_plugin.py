@@ -1,7 +1,5 @@
 """The pytest plugin as another project uses it: its fixtures, its marker, and what it does not affect."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.testing import clusters, plugin  # Imported here, so that not every project below does it again.

@@ -1,7 +1,5 @@
 """Programs in virtual time: the same seed gives the same run, even though they use HTTP and threads."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import sched

@@ -1,7 +1,5 @@
 """Habits of real operators that are no bugs, and so must not be findings."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import socket

@@ -1,7 +1,5 @@
 """A search gives the same result with worker processes as without, and stays in one process if a test needs that."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

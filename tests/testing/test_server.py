@@ -1,7 +1,5 @@
 """The `kubesim_server` fixture: unmodified programs can use the cluster of a test."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 

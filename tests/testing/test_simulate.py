@@ -1,7 +1,5 @@
 """`simulate` finds the bugs of an operator, reports them in a few lines, and passes a correct operator."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Iterator

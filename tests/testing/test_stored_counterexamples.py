@@ -1,7 +1,5 @@
 """Counterexamples that earlier releases have saved. Never regenerate them."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.history.recording import read_recording

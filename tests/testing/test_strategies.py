@@ -1,7 +1,5 @@
 """The API server accepts everything that the strategies generate, and fault schedules can be run."""
 
-from __future__ import annotations
-
 from hypothesis import find, given, settings
 from hypothesis import strategies as st
 

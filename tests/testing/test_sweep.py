@@ -1,7 +1,5 @@
 """`kubesim sweep`: many seeds on any number of workers, each result once, and failures summed up."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Unusual but correct operators pass. Behavior that depends on an operator's purpose is reported as a question."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """`simulate` fails a test only for what the operator did, and passes it only after it has really tried."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import sys

@@ -1,7 +1,5 @@
 """How the benchmarks compare and report their figures. Nothing here measures time."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Callable, Sequence

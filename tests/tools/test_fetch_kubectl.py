@@ -1,7 +1,5 @@
 """The tool that fetches kubectl and helm for the end-to-end tests; nothing here needs a network."""
 
-from __future__ import annotations
-
 import importlib.util
 from pathlib import Path
 from types import ModuleType

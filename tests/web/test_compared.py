@@ -1,7 +1,5 @@
 """Two runs as one page."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The YAML that a recording's page shows."""
 
-from __future__ import annotations
-
 from kubesim.api.meta import merged
 from kubesim.api.yaml_writer import to_yaml
 from kubesim.web.manifests import manifests_of

@@ -1,7 +1,5 @@
 """Markdown as the tree of elements that a page draws."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.web.markdown import render, render_inline

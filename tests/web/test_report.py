@@ -1,7 +1,5 @@
 """The report of a run: one file with everything in it."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import re

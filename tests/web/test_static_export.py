@@ -1,7 +1,5 @@
 """Drawings, animations and Markdown of a run."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from xml.etree import ElementTree
 

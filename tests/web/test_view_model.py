@@ -1,7 +1,5 @@
 """The view model of the picture: actors, the layout, the ownership tree and the reconciles."""
 
-from __future__ import annotations
-
 from io import BytesIO
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Random clusters with random faults: every Pod has a reason, and the trace confirms it."""
 
-from __future__ import annotations
-
 import asyncio
 
 from hypothesis import example, given, settings

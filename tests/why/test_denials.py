@@ -1,7 +1,5 @@
 """The answer about a denied request begins with the binding or rule that nearly allows it."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

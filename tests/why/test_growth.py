@@ -1,7 +1,5 @@
 """A report explains all objects of a stop, so an answer must not read all objects again."""
 
-from __future__ import annotations
-
 from io import BytesIO
 from pathlib import Path
 

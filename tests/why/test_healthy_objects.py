@@ -1,7 +1,5 @@
 """The answer about a healthy object begins with what has happened to it, or with the change that it does not follow."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A chain follows what changed the values in a decision, whatever triggered the sync."""
 
-from __future__ import annotations
-
 from kubesim.api.resources import PODS
 from kubesim.cluster import SimCluster
 from tests.explained import ask, rules_of, said

@@ -1,7 +1,5 @@
 """`kubesim why` reads only the part of a long history that it needs."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.resources import NODES

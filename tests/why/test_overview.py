@@ -1,7 +1,5 @@
 """`kubesim why` without an object lists each root cause once, and raises no false alarm."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.errors import ForbiddenError, NotFoundError

@@ -1,7 +1,5 @@
 """The overview reports what no check of a status finds, states each cause once, and puts what is down first."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

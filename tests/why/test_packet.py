@@ -1,7 +1,5 @@
 """Tracing the path of a packet, and the reason for its outcome."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

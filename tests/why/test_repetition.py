@@ -1,7 +1,5 @@
 """An answer states each decision and each piece of advice once."""
 
-from __future__ import annotations
-
 import io
 
 import pytest

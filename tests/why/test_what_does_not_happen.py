@@ -1,7 +1,5 @@
 """Questions about something that does not happen. Each test builds a situation and checks the rule or the fact."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """No code parses narration text: shuffling all wording changes no other result."""
 
-from __future__ import annotations
-
 import io
 import random
 import re

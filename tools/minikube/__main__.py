@@ -1,7 +1,5 @@
 """The command line: `python -m tools.minikube [--nodes N] [--extra-config FLAG] COMMAND…`."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import shlex

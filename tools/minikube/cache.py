@@ -1,7 +1,5 @@
 """Directories in ~/.cache/kubesim/minikube that are built once for each version of their inputs."""
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import shutil

@@ -3,8 +3,6 @@
 One node uses the none driver, which starts fastest. Several nodes are Docker containers.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 It shares that script's network namespace, which has no link to the host. Everything that it writes is in memory.
 """
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 import time

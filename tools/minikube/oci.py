@@ -1,7 +1,5 @@
 """Writes container images as the static files of a registry, which any web server can serve."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """Installs the machine's software: a root file system from Debian, and Kubernetes and minikube from conda-forge."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Checks whether this host can run the machine."""
 
-from __future__ import annotations
-
 import os
 import platform
 import shutil

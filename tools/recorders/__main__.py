@@ -1,7 +1,5 @@
 """The command line: `KUBERNETES_PROGRAMS=DIRECTORY python -m tools.recorders RECORDER [NAME…]`."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Callable, Sequence
 

@@ -1,7 +1,5 @@
 """Records the responses to the generated API requests. Each file gets a new API server without other components."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Records what a new API server has: its resources, their columns, its OpenAPI defaults and its bootstrap objects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing
 

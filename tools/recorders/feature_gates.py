@@ -3,8 +3,6 @@
 KUBERNETES is a checkout of the release. It lists every gate of its components in one generated file.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

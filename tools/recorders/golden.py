@@ -1,7 +1,5 @@
 """Writes the files in tests/golden. The same content gives the same bytes."""
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Iterable
 from pathlib import Path

@@ -3,8 +3,6 @@
 kubemark has no option for its address, so its HTTPS port is open on all interfaces while a recorder runs.
 """
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Records the output of the kubectl commands, with the same kubectl as before and three hollow nodes."""
 
-from __future__ import annotations
-
 import gzip
 import json
 

@@ -1,7 +1,5 @@
 """Records SubjectAccessReviews for a kubelet. The node, its Pod and all objects that the Pod references are named x."""
 
-from __future__ import annotations
-
 import json
 import time
 import urllib.request

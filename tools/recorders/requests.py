@@ -1,7 +1,5 @@
 """Sends HTTP requests to a real API server as its administrator."""
 
-from __future__ import annotations
-
 import json
 from http.client import HTTPSConnection
 from typing import Any

@@ -4,8 +4,6 @@ Only the API server runs beside it. If the node of the earlier recording is amon
 that the next step has the same input as before.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Records the default configuration and plugins of kube-scheduler, which exits before it connects to an API server."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

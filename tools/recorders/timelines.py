@@ -3,8 +3,6 @@
 The timelines have races, so record them on an idle machine. On two cores, the start of a second cluster spoils them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 import tempfile

@@ -4,8 +4,6 @@ The default is the wheel of this checkout, which is what `make test-wheel` check
 Python to install it with.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

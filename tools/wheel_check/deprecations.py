@@ -4,8 +4,6 @@ Python runs a copy of this file as `sitecustomize`. A warnings filter would not 
 names with `stacklevel`, which is often inside that library, and the exception that it raises could be caught.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import traceback

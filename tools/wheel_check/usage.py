@@ -3,8 +3,6 @@
 Each test imports kubesim itself, so that a name that does not load fails only the tests that use it.
 """
 
-from __future__ import annotations
-
 import json
 import pkgutil
 import subprocess

@@ -1,7 +1,5 @@
 """CoreDNS as kubeadm and minikube install it: a Deployment in kube-system behind the Service kube-dns at 10.96.0.10."""
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 from kubesim.proxy.dns_query import DNS_ADDRESS
 

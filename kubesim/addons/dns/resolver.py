@@ -1,7 +1,5 @@
 """The resolver in each container of a cluster with CoreDNS. Upstream: getaddrinfo(3), resolv.conf(5)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

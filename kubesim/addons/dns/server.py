@@ -11,8 +11,6 @@ until a restarted component has synced, the answers come from the last known sta
 Upstream: github.com/coredns/coredns. Left out: the state of single Pods, caches, metrics, IPv6.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress

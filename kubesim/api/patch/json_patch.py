@@ -8,8 +8,6 @@ Left out: upstream accepts the body `null` as an empty patch, and has another er
 Upstream: gopkg.in/evanphx/json-patch and k8s.io/apiserver/pkg/endpoints/handlers/patch.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

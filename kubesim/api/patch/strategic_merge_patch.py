@@ -9,8 +9,6 @@ and the error for a `$patch: replace` item after the last item of `$setElementOr
 Upstream: k8s.io/apimachinery/pkg/util/strategicpatch/patch.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from operator import itemgetter
 from typing import Any

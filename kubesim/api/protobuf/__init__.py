@@ -9,8 +9,6 @@ only. On the Python side objects have the form of their JSON.
 Upstream: k8s.io/apimachinery/pkg/runtime/serializer/protobuf.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

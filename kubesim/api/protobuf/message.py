@@ -7,8 +7,6 @@ objects from protobuf and from JSON alike. Unknown fields are dropped.
 Upstream: generated.pb.go of each group in k8s.io/api.
 """
 
-from __future__ import annotations
-
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator
 from functools import cache, cached_property

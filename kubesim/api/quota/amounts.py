@@ -8,8 +8,6 @@ added.
 Upstream: k8s.io/apiserver/pkg/quota/v1/resources.go, k8s.io/component-helpers/resource/helpers.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from kubesim.api.conditions import condition

@@ -7,8 +7,6 @@ Upstream: pkg/quota/v1/evaluator/core/registry.go, k8s.io/apiserver/pkg/quota/v1
 """
 
 # ruff: noqa: ARG002 (a kind that is only counted does not look at its objects)
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ Upstream: pkg/quota/v1/{install,evaluator/core}, CalculateUsage in k8s.io/apiser
 Left out: the devices of a DeviceClass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from kubesim.api.quantity import NANO, Amount, parse, value

@@ -13,8 +13,6 @@ need: submatches, POSIX's longest match and pauses.
 Upstream: regexp and regexp/syntax in Go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.regexp.matcher import Pattern, compile  # noqa: A004
 from kubesim.api.regexp.syntax import PatternError
 

@@ -3,8 +3,6 @@ r"""Go's syntax with what grep, sed and awk need besides: capture groups, back-r
 `\<` matches where no word character precedes, and `\>` where none follows. A repetition may be repeated (`a**`).
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubesim.api.regexp.syntax import Assertion, BackReference, LookAround, Mark, Node, Parser, PatternError, Sequence

@@ -3,8 +3,6 @@
 One `LimitedMatcher` serves one request. All of its matches share a fixed number of steps, as PCRE has a match limit.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Generator
 from typing import Any

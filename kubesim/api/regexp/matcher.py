@@ -6,8 +6,6 @@ remembered, so a pattern that is used again costs a look-up per character.
 Upstream: regexp/syntax/compile.go, regexp/exec.go; the states are those of RE2 (dfa.cc).
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import NamedTuple
 

@@ -8,8 +8,6 @@ and look-around have no such bound: they are limited by the number of states tha
 Upstream: regexp/backtrack.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Generator, Iterable
 from typing import Any, NamedTuple

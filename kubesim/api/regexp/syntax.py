@@ -6,8 +6,6 @@ Python's stack allows during compilation.
 Upstream: regexp/syntax/parse.go.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections import defaultdict

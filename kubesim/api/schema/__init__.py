@@ -1,7 +1,5 @@
 """The OpenAPI schema of the built-in kinds: decodes objects, checks them, and looks up the type of a field."""
 
-from __future__ import annotations
-
 from kubesim.api.schema.node import Node
 from kubesim.api.schema.quick import is_fine
 from kubesim.api.schema.schema import IGNORE, STRICT, WARN, Decoded, Schema, cannot_be_handled

@@ -1,7 +1,5 @@
 """The values that a field of a kind can have, so that a check can reject a value that would never match."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api import json_codec

@@ -1,7 +1,5 @@
 """The condition types and common reasons of the built-in kinds. The schema has no enum for them."""
 
-from __future__ import annotations
-
 from kubesim.phrases import join_names
 
 CONDITION_TYPES = {

@@ -6,8 +6,6 @@ repository; `tools/build_descriptions.py` adds them when the wheel is built. Wit
 Upstream: k8s.io/kube-openapi/pkg/generators. Left out: union markers.
 """
 
-from __future__ import annotations
-
 import gzip
 from functools import cache
 from typing import Any

@@ -4,8 +4,6 @@ Upstream drops them only when it stores the object. Its validation errors theref
 client sent empty, and `null` for one that is absent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 

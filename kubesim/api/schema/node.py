@@ -1,7 +1,5 @@
 """The compiled form of one field: its type, its name in Go, and how patches merge it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

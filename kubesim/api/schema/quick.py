@@ -5,8 +5,6 @@ tracks paths and builds the canonical copy. A predicate is a plain type if a typ
 closure.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
 from typing import Any

@@ -4,8 +4,6 @@ Upstream: k8s.io/apimachinery/pkg/apis/meta/v1/{time,micro_time}.go, and Go's ti
 Left out: Go's zero time (the year 1) does not become null, and bytes cannot be given as a list of numbers.
 """
 
-from __future__ import annotations
-
 import binascii
 import re
 from datetime import UTC, datetime

@@ -5,8 +5,6 @@ Ignore. `decode` does the same to a dict. The compiled nodes also say how patche
 Upstream: k8s.io/apimachinery/pkg/runtime/serializer/json, sigs.k8s.io/json, kube-openapi.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache, partial
 from typing import Any, NamedTuple

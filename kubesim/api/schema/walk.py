@@ -9,8 +9,6 @@ A float field keeps 1.0 instead of 1. The errors for an invalid time zone and fo
 Upstream: sigs.k8s.io/json, and k8s.io/apimachinery/pkg/runtime/converter.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

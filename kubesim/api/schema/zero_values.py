@@ -4,8 +4,6 @@ A struct that is not a pointer always exists, and so does a scalar without "omit
 which Go writes as null, stay absent, so that code which reads an object meets no null.
 """
 
-from __future__ import annotations
-
 from itertools import repeat
 from operator import is_
 from typing import NamedTuple

@@ -19,8 +19,6 @@ This is the single source for the schema, protobuf, patches, hashes and OpenAPI.
 first use. `tools/renew_types.py` generates the files from the types.go of each group in k8s.io/api.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from pathlib import Path

@@ -7,8 +7,6 @@ Left out: upstream prints an invalid enum value as JSON, which escapes `<`, `>` 
 Upstream: k8s.io/apimachinery/pkg/util/validation, and its package field.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from functools import lru_cache

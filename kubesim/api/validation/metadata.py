@@ -9,8 +9,6 @@ Upstream: ValidateObjectMeta and ValidateObjectMetaUpdate in k8s.io/apimachinery
 k8s.io/apimachinery/pkg/util/validation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from functools import lru_cache

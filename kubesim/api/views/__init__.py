@@ -1,9 +1,4 @@
-"""Typed, frozen views of API objects, one file per group. `stored.view(Pod)` makes one and caches it per revision.
-
-These files do without `from __future__ import annotations`: msgspec would compile each field's text at the first use.
-"""
-
-from __future__ import annotations
+"""Typed, frozen views of API objects, one file per group. `stored.view(Pod)` makes one and caches it per revision."""
 
 from kubesim.api.views.apiregistration import APIService
 from kubesim.api.views.apps import (

@@ -5,8 +5,6 @@ booleans that Go keeps as pointers), else 0 or False; `metadata`, `spec` and `st
 A null counts as absent, as it does in Go. Unknown fields are skipped. Views are for reading, never sent.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

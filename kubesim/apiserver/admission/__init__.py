@@ -4,8 +4,6 @@ plugin.py has the base class and chain.py runs the plugins. DEFAULT_PLUGINS list
 order; each has a file named after it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.apiserver.admission.default_ingress_class import DefaultIngressClass

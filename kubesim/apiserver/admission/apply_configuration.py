@@ -9,8 +9,6 @@ first wrong type name is reported. In an untyped field, a map literal can contai
 Upstream: sigs.k8s.io/structured-merge-diff/typed, k8s.io/apiserver/pkg/admission/plugin/policy/mutating/patch/smd.go.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta

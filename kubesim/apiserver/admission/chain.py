@@ -6,8 +6,6 @@ other requests are separate: `call_mutating_webhooks`, and `reserve` for validat
 Upstream: k8s.io/apiserver/pkg/admission/chain.go, where `mutate` is Admit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from functools import cached_property
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 Upstream: plugin/pkg/admission/network.
 """
 
-from __future__ import annotations
-
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import INGRESS_CLASSES, INGRESSES
 from kubesim.api.services import INGRESS_CLASS_ANNOTATION

@@ -5,8 +5,6 @@ would delete every Pod as soon as its node is tainted.
 Upstream: plugin/pkg/admission/defaulttolerationseconds.
 """
 
-from __future__ import annotations
-
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import PODS
 from kubesim.api.stored import Object

@@ -4,8 +4,6 @@ A container without requests or limits gets the defaults, and an annotation on t
 Upstream: plugin/pkg/admission/limitranger.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -6,8 +6,6 @@ upstream, the object is converted to the rule's version only if it is a custom r
 Upstream: k8s.io/apiserver/pkg/admission/plugin/webhook/predicates, plugin/policy/matching.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -10,8 +10,6 @@ As upstream, the fields of `Object{…}` literals are checked when they are merg
 Upstream: k8s.io/apiserver/pkg/admission/plugin/policy/mutating.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

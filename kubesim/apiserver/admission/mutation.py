@@ -3,8 +3,6 @@
 Upstream: k8s.io/apiserver/pkg/admission/plugin/{webhook/mutating/dispatcher.go,policy/mutating/patch/json_patch.go}.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.errors import ApiError, InternalError

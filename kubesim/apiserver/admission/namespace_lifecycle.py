@@ -5,8 +5,6 @@ also prevents the deletion of default, kube-system and kube-public.
 Upstream: k8s.io/apiserver/pkg/admission/plugin/namespace/lifecycle.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import not_found
 from kubesim.api.resources import NAMESPACES
 from kubesim.api.stored import Object

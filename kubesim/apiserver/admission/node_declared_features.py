@@ -4,8 +4,6 @@ A kubelet lists such features in `status.declaredFeatures`.
 Upstream: plugin/pkg/admission/nodedeclaredfeatures, k8s.io/component-helpers/nodedeclaredfeatures.
 """
 
-from __future__ import annotations
-
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object
 from kubesim.apiserver.admission.plugin import UPDATE, AdmissionPlugin, Attributes, Target

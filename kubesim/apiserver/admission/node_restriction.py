@@ -6,8 +6,6 @@ Upstream: plugin/pkg/admission/noderestriction. Left out: the labels of a new No
 role labels), configSource, tokens, PVC status, ResourceSlices and ResourceClaim statuses, CertificateSigningRequests.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.errors import not_found

@@ -6,8 +6,6 @@ then reject it (validating admission).
 Upstream: k8s.io/apiserver/pkg/admission; the plugins are in plugin/pkg/admission.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from typing import ClassVar, NamedTuple
 

@@ -4,8 +4,6 @@ Signers rely on this check: they trust the Pod, ServiceAccount and node that a P
 Upstream: admitPodCertificateRequest in plugin/pkg/admission/noderestriction.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import ApiError
 from kubesim.api.resources import NODES, PODS, SERVICE_ACCOUNTS, Resource
 from kubesim.api.services import MIRROR_POD

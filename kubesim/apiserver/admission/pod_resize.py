@@ -4,8 +4,6 @@ The other Pods of the node are not counted: the kubelet defers a resize until th
 Upstream: plugin/pkg/admission/podresize.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import ForbiddenError
 from kubesim.api.quantity import milli, value
 from kubesim.api.quota.amounts import pod_requests, texts

@@ -6,8 +6,6 @@ Upstream: plugin/pkg/admission/security/podsecurity, k8s.io/pod-security-admissi
 (there are none by default), audit annotations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubesim.api.errors import ForbiddenError, invalid

@@ -6,8 +6,6 @@ overwrite existing labels of the same key.
 Upstream: plugin/pkg/admission/podtopologylabels.
 """
 
-from __future__ import annotations
-
 from kubesim.api.meta import field, with_fields
 from kubesim.api.resources import NODES, PODS
 from kubesim.api.stored import Object

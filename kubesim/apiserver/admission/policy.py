@@ -6,8 +6,6 @@ any kind that the expressions can read. A policy without a binding has no effect
 Upstream: k8s.io/apiserver/pkg/admission/plugin/policy/generic.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, ClassVar, NamedTuple
 

@@ -7,8 +7,6 @@ a messageExpression uses it, and `dyn(namespaceObject)` has all metadata. As ups
 Upstream: k8s.io/apiserver/pkg/admission/plugin/cel/{compile,composition,condition}.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

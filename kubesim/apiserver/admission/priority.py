@@ -5,8 +5,6 @@ only one global default, and the system PriorityClasses cannot be deleted.
 Upstream: plugin/pkg/admission/priority.
 """
 
-from __future__ import annotations
-
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import PODS, PRIORITY_CLASSES
 from kubesim.api.stored import Object, Stored

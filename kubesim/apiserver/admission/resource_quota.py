@@ -8,8 +8,6 @@ Upstream: k8s.io/apiserver/pkg/admission/plugin/resourcequota/controller.go. Lef
 batches of requests, a managedFields entry for the usage, and PVC status updates, which only the controller counts.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 

@@ -9,8 +9,6 @@ unknown fields of a custom resource. A PUT without a required resourceVersion fa
 Upstream: k8s.io/apiserver/pkg/admission/plugin/{cel/condition.go,webhook/request/admissionreview.go}.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.resources import Resource

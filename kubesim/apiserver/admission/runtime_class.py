@@ -3,8 +3,6 @@
 Upstream: plugin/pkg/admission/runtimeclass.
 """
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

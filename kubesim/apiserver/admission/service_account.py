@@ -7,8 +7,6 @@ ServiceAccount can restrict its Pods to the Secrets that it lists.
 Upstream: plugin/pkg/admission/serviceaccount. Left out: waiting when an ephemeral container is added.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Sequence
 from functools import partial

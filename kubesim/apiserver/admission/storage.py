@@ -5,8 +5,6 @@ finalizer that protects them while they are in use. A bound PVC can be expanded 
 Upstream: plugin/pkg/admission/storage.
 """
 
-from __future__ import annotations
-
 from kubesim.api.meta import field, with_fields
 from kubesim.api.quantity import parse
 from kubesim.api.resources import (

@@ -6,8 +6,6 @@ controller removes the taint when the node is Ready.
 Upstream: plugin/pkg/admission/nodetaint.
 """
 
-from __future__ import annotations
-
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import NODES
 from kubesim.api.stored import Object

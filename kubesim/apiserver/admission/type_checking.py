@@ -7,8 +7,6 @@ every use of `authorizer.requestResource`.
 Upstream: k8s.io/apiserver/pkg/admission/plugin/policy/validating/typechecking.go, pkg/cel/common/schemas.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from kubesim.api.resources import Resource

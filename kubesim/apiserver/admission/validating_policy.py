@@ -7,8 +7,6 @@ Audit has no effect.
 Upstream: k8s.io/apiserver/pkg/admission/plugin/policy/validating.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import msgspec

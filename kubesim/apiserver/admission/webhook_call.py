@@ -11,8 +11,6 @@ error in JSON, or a patch that is not a string.
 Upstream: k8s.io/apiserver/pkg/util/webhook, pkg/admission/plugin/webhook/request.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import binascii

@@ -5,8 +5,6 @@ The webhook's failurePolicy decides whether the request then fails.
 Upstream: ErrCallingWebhook and ErrWebhookRejection in k8s.io/apiserver/pkg/util/webhook/error.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.go_text import go_quote
 
 SUCCESS_CODES = range(200, 207)

@@ -5,8 +5,6 @@ thread with a real timeout, so a webhook that hangs delays no other request. Err
 package.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import http.client

@@ -11,8 +11,6 @@ meanwhile, the cached results do not apply and the webhooks are called again.
 Upstream: k8s.io/apiserver/pkg/admission/plugin/webhook/{mutating,validating,generic,errors}.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, NamedTuple

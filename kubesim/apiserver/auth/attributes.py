@@ -3,8 +3,6 @@
 Upstream: k8s.io/apiserver/pkg/authorization/authorizer, RequestInfo in k8s.io/apiserver/pkg/endpoints/request.
 """
 
-from __future__ import annotations
-
 from html import escape
 from typing import NamedTuple
 

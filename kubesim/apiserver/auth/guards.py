@@ -8,8 +8,6 @@ Upstream: policybased storage in pkg/registry/rbac, ConfirmNoEscalation in pkg/r
 plugin/pkg/admission/certificates, the strategy in pkg/registry/certificates.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 

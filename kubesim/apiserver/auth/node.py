@@ -8,8 +8,6 @@ Left out: the checks for ResourceClaims and ResourceSlices, and the Secrets of s
 Upstream: plugin/pkg/auth/authorizer/node, which keeps a graph of references; here the node's Pods are searched.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from kubesim.api.policy_rule import PolicyRule

@@ -5,8 +5,6 @@ The Node authorizer uses it to decide which of these objects a kubelet may read.
 Upstream: the graph in plugin/pkg/auth/authorizer/node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from kubesim.api.pod_references import claim_names, pod_references

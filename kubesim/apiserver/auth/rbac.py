@@ -5,8 +5,6 @@ in etcd, so the index also holds that policy as `defaults`; a stored object with
 Upstream: plugin/pkg/auth/authorizer/rbac, pkg/registry/rbac/validation/rule.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

@@ -6,8 +6,6 @@ Left out: the labels that track the use of legacy tokens; validating a request f
 Upstream: pkg/registry/core/serviceaccount/storage/token.go, pkg/serviceaccount/{claims,legacy,jwt}.go.
 """
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections.abc import Callable
 from typing import Any

@@ -3,8 +3,6 @@
 Upstream: k8s.io/apiserver/pkg/authentication/user, serviceaccount/util.go.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.errors import UnauthorizedError

@@ -13,8 +13,6 @@ cost.py estimates the worst-case cost of a program.
 Upstream: github.com/google/cel-go, k8s.io/apiserver/pkg/cel.
 """
 
-from __future__ import annotations
-
 from kubesim.apiserver.cel.errors import CompileError, CostExceededError, EvaluationError
 from kubesim.apiserver.cel.program import COST_MAX, Program, compile  # noqa: A004
 from kubesim.apiserver.cel.scope import Budget

@@ -7,8 +7,6 @@ Upstream: cel-go checker/cost.go and ext/{lists,sets}.go, k8s.io/apiserver/pkg/c
 Left out: the minimum size of a computed string, so `replace` assumes that such a search string can be empty.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import ceil
 from typing import Any, NamedTuple

@@ -7,8 +7,6 @@ Upstream: cel-go checker/checker.go. Errors that follow from an earlier one can 
 type of `x`, where cel-go infers null.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubesim.apiserver.cel.functions import Overload

@@ -3,8 +3,6 @@
 Upstream: cel-go interpreter (evalFold).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

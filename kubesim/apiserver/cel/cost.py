@@ -7,8 +7,6 @@ largest possible size of its range. The caller knows those sizes: it looks them 
 Upstream: cel-go checker/cost.go. Left out: the lower bound, which Kubernetes does not use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The errors of CEL compilation and evaluation."""
 
-from __future__ import annotations
-
 
 class CompileError(Exception):
     """The expression is invalid. `text` is cel-go's message, such as `ERROR: <input>:1:6: undefined field 'x'`."""

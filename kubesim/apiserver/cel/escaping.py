@@ -6,8 +6,6 @@ A reserved word can also be selected without escaping, as in `self.namespace`. T
 Upstream: k8s.io/apiserver/pkg/cel/escaping.go.
 """
 
-from __future__ import annotations
-
 import re
 
 RESERVED = frozenset(

@@ -7,8 +7,6 @@ expression fails at a similar point, but not the same one.
 Upstream: cel-go interpreter/{planner,interpretable}.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any

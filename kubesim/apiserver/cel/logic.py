@@ -3,8 +3,6 @@
 Upstream: cel-go interpreter/interpretable.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

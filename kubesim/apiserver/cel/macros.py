@@ -5,8 +5,6 @@ Generated nodes have the position of the call's opening parenthesis, so errors p
 Upstream: cel-go parser/macro.go, cel/library.go (optMap, optFlatMap), ext/{lists,comprehensions}.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.apiserver.cel.tree import (

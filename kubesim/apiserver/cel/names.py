@@ -1,7 +1,5 @@
 """Names with a built-in meaning: type names and qualified names."""
 
-from __future__ import annotations
-
 from kubesim.apiserver.cel.functions import overloads
 from kubesim.apiserver.cel.tree import Call, Ident, Node, Select
 from kubesim.apiserver.cel.types import parse_type, type_of_type

@@ -6,8 +6,6 @@ arranged by precedence. Chains of `&&` and `||` become balanced trees, so a thou
 Upstream: cel-go parser/parser.go and parser/gen/CEL.g4.
 """
 
-from __future__ import annotations
-
 from kubesim.apiserver.cel.errors import CompileError
 from kubesim.apiserver.cel.escaping import RESERVED
 from kubesim.apiserver.cel.macros import MacroError, expand

@@ -4,8 +4,6 @@ Upstream: k8s.io/apiserver/pkg/cel/common (UnstructuredToVal). Left out: its err
 hiding preserved unknown fields from `dyn(self)`.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 from collections.abc import Mapping

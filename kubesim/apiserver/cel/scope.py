@@ -1,7 +1,5 @@
 """The evaluation state of a CEL expression: its variables and its remaining cost budget."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -6,8 +6,6 @@ the invalid token `= `. Numbers have 64 bits.
 Upstream: the lexer rules in cel-go parser/gen/CEL.g4, parser/parser.go (the Visit methods), parser/unescape.go.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from typing import Any, NamedTuple

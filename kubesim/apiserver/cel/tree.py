@@ -5,8 +5,6 @@
 Upstream: cel.expr.Expr (proto/cel/expr/syntax.proto).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 

@@ -7,8 +7,6 @@ parameter of a generic function.
 Upstream: cel-go common/types, k8s.io/apiserver/pkg/cel/types.go and schemas.go (SchemaDeclType).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

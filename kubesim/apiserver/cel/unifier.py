@@ -3,8 +3,6 @@
 Upstream: cel-go checker/types.go (isAssignable, substitute).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.apiserver.cel.functions import Overload

@@ -3,8 +3,6 @@
 Upstream: cel-go cel/validator.go, ext/formatting.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 from typing import Any

@@ -5,8 +5,6 @@ int, float, str, bool, None, list, dict (any Mapping), bytes, datetime and timed
 Upstream: cel-go common/types.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta

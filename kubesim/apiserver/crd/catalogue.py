@@ -4,8 +4,6 @@ Routing, discovery, OpenAPI and tables read the catalogue. Only the built-in res
 Upstream: the discovery and OpenAPI controllers of k8s.io/apiextensions-apiserver, merged by kube-aggregator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.custom_resources import priority_of, rows_of

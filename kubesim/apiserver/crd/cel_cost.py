@@ -7,8 +7,6 @@ map is charged once for every item.
 Upstream: pkg/apis/apiextensions/validation in k8s.io/apiextensions-apiserver, k8s.io/apiserver/pkg/cel/common.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import NamedTuple

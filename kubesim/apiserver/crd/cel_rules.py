@@ -4,8 +4,6 @@ Left out: a quoted name after a dot in a field path, as in `.labels.'a.b'`.
 Upstream: pkg/apis/apiextensions/validation in k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -7,8 +7,6 @@ applies only to updates that have an old value. A value that an update does not 
 Upstream: pkg/apiserver/schema/cel in k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ first is deleted. Groups of the Kubernetes project need an approval annotation.
 Upstream: pkg/controller/{status,establish,apiapproval} and apihelpers in k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from urllib.parse import urlsplit
 

@@ -10,8 +10,6 @@ Left out: the conversion of managedFields, and the validation of labels and anno
 Upstream: pkg/apiserver/conversion and crdConversionRESTOptionsGetter in k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any, Literal

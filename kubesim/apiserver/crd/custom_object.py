@@ -11,8 +11,6 @@ Upstream: schemaCoercingDecoder and getOrCreateServingInfoFor in pkg/apiserver/c
 pkg/registry/customresource in k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, ClassVar

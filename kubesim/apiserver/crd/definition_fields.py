@@ -3,8 +3,6 @@
 Upstream: pkg/apis/apiextensions/validation in k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.errors import FieldError

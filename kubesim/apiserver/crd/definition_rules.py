@@ -5,8 +5,6 @@ level. That is why errors in a single version's schema are reported at `spec.val
 Upstream: pkg/apis/apiextensions/validation in k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api import json_codec

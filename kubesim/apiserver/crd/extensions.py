@@ -3,8 +3,6 @@
 Upstream: pkg/apiserver/schema/{listtype,objectmeta} in k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -3,8 +3,6 @@
 Upstream: k8s.io/kube-openapi/pkg/validation/strfmt. Left out: the check digits of ISBNs and credit card numbers.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from datetime import date

@@ -6,8 +6,6 @@ Left out: upstream accepts an int-or-string default of any type, and then reject
 Upstream: pkg/apis/apiextensions/validation and pkg/apiserver/schema in k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

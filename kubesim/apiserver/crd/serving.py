@@ -8,8 +8,6 @@ Upstream: pkg/controller/{status,establish,finalizer} and pkg/apiserver/customre
 k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 import asyncio
 import copy
 from collections.abc import Callable, Sequence

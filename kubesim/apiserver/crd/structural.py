@@ -10,8 +10,6 @@ Left out: patternProperties, dependencies and references, which a structural sch
 3.0 is not stored as 3. A few messages differ in their plurals, quotes or exponents.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from typing import Any

@@ -6,8 +6,6 @@ only to fields that are specified outside of them.
 Upstream: validation.go and complete.go in pkg/apiserver/schema of k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import forbidden, invalid, required

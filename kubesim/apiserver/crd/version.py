@@ -1,7 +1,5 @@
 """One served version of a custom resource, as its CRD describes it."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubesim.api.custom_resources import priority_of, row_of

@@ -1,7 +1,5 @@
 """Handles HTTP requests for resources: builds a `Request`, and encodes the `Response` in the negotiated format."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence

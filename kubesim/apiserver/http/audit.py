@@ -8,8 +8,6 @@ ends), the Status of a successful delete, and the API version of an unknown reso
 Upstream: k8s.io/apiserver/pkg/audit, k8s.io/apiserver/pkg/endpoints/filters/audit.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any

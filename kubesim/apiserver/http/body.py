@@ -6,8 +6,6 @@ malformed YAML, invalid UTF-8, an empty body and a body that is not an object.
 Upstream: k8s.io/apimachinery/pkg/runtime/serializer; the limits are in k8s.io/apiserver/pkg/endpoints/handlers/rest.go.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 

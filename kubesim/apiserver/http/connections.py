@@ -6,8 +6,6 @@ websocket.py, spdy_session.py and port_forward.py.
 Left out: X-Forwarded headers and upgrades through the proxy, and checking that the Pod exists before redirecting.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

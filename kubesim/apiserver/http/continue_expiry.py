@@ -7,8 +7,6 @@ started.
 Upstream: k8s.io/apiserver/pkg/storage/etcd3/{compact,store}.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.api.wire import (

@@ -3,8 +3,6 @@
 Upstream: k8s.io/apiserver/pkg/authentication/request, impersonation in k8s.io/apiserver/pkg/endpoints/filters.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any

@@ -6,8 +6,6 @@ an unknown one, HTML escapes and the type of a Scale's Age in Tables, and empty 
 Upstream: k8s.io/apiserver/pkg/endpoints/discovery, and .../discovery/aggregated.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 from collections.abc import Sequence

@@ -5,8 +5,6 @@ Decoders keep the last value; depending on `fieldValidation`, the client gets a 
 Upstream: UnmarshalStrict in sigs.k8s.io/json and sigs.k8s.io/yaml.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import suppress

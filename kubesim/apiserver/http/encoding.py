@@ -3,8 +3,6 @@
 The real server omits kind and apiVersion from the items of a built-in list. Here that prefix is cut off each item.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import batched
 from typing import Any

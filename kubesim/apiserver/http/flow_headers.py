@@ -4,8 +4,6 @@ Upstream: k8s.io/apiserver/pkg/server/filters/priority-and-fairness.go. Left out
 Unlike upstream, the response to a request for logs can have them.
 """
 
-from __future__ import annotations
-
 from aiohttp import web
 
 from kubesim.api.errors import ApiError

@@ -4,8 +4,6 @@ Left out: the empty `details` of some errors.
 Upstream: the filters of k8s.io/apiserver/pkg/server/config.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable

@@ -6,8 +6,6 @@ Each consists of named checks, which `/readyz?verbose` lists and which also have
 Upstream: k8s.io/apiserver/pkg/server/healthz. Left out: the counter kubernetes_healthchecks_total.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
 from kubesim.api.errors import NotFoundError

@@ -5,8 +5,6 @@ aiohttp's keep-alive timeout would count loop time, which here runs at any speed
 Upstream: IdleTimeout in k8s.io/apiserver/pkg/server/secure_serving.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable
 
 from aiohttp import web

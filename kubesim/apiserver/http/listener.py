@@ -6,8 +6,6 @@ for a handshake, and a limit on unread responses.
 Upstream: k8s.io/apiserver/pkg/server/secure_serving.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import socket

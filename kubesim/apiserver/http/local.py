@@ -5,8 +5,6 @@ Requests for objects go through the caller's transport, so network and API serve
 Left out: checking that the caller has the private key of its certificate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from urllib.parse import unquote, urlencode

@@ -8,8 +8,6 @@ Fairness.
 Upstream: k8s.io/apiserver/pkg/endpoints/metrics.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 import msgspec

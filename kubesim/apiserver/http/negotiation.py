@@ -9,8 +9,6 @@ A Table of `ephemeralcontainers` is not rejected either, and a Scale is never re
 Upstream: k8s.io/apiserver/pkg/endpoints/handlers/negotiation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

@@ -4,8 +4,6 @@ Unlike upstream, every path allows only GET and HEAD, and ignores a trailing sla
 plain text, or vice versa. Left out: discovery in YAML, and the redirect for an outdated OpenAPI hash.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from hashlib import sha512
 from typing import TYPE_CHECKING

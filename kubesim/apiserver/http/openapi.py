@@ -5,8 +5,6 @@ openapi_paths.py builds their operations, and openapi_v2.py converts them to Ope
 Upstream: k8s.io/kube-openapi/pkg/handler3.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator
 from functools import partial

@@ -6,8 +6,6 @@ Left out: descriptions, media types other than JSON, discovery paths, and the pa
 Upstream: k8s.io/apiserver/pkg/endpoints/installer.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 

@@ -4,8 +4,6 @@ Left out: paths, and validation keywords such as `maximum`, which clients do not
 Upstream: the messages of openapiv2/OpenAPIv2.proto in github.com/google/gnostic-models.
 """
 
-from __future__ import annotations
-
 from kubesim import KUBERNETES_VERSION
 from kubesim.api import json_codec
 from kubesim.api.protobuf.message import varint

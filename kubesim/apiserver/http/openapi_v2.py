@@ -3,8 +3,6 @@
 Upstream: k8s.io/kube-openapi/pkg/handler.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

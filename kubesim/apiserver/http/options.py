@@ -6,8 +6,6 @@ also for an integer that the verb does not use. An empty integer counts as absen
 Upstream: k8s.io/apimachinery/pkg/apis/meta/v1 and its validation, and the url.Values conversions in pkg/apis/core/v1.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any

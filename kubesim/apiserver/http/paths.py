@@ -6,8 +6,6 @@ method always gets 405, before authorization.
 Upstream: RequestInfoFactory in k8s.io/apiserver/pkg/endpoints/request/requestinfo.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 from urllib.parse import quote, unquote

@@ -6,8 +6,6 @@ SPDY (`Tunnel`), directly or tunneled through a WebSocket, with any number of co
 Upstream: k8s.io/cri-streaming/pkg/streaming/portforward, k8s.io/apiserver/pkg/util/proxy/streamtunnel.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from typing import Any

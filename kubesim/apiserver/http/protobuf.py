@@ -6,8 +6,6 @@ Left out: the body of a subresource, such as an Eviction, must name its kind. Th
 Upstream: k8s.io/apiserver/pkg/endpoints.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubesim.api.errors import ApiError, BadRequestError

@@ -6,8 +6,6 @@ prefix.
 Upstream: k8s.io/apimachinery/pkg/util/proxy/transport.go.
 """
 
-from __future__ import annotations
-
 import re
 
 HTML = "text/html"

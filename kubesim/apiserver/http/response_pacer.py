@@ -6,8 +6,6 @@ itself.
 Upstream needs no pacing: each request has a goroutine, and API Priority and Fairness gives a large list more seats.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ctypes
 from collections import deque

@@ -6,8 +6,6 @@ between, and a client that does not read uses almost no memory.
 Upstream: k8s.io/apiserver/pkg/endpoints/handlers/responsewriters/writers.go.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress

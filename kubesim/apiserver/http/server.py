@@ -6,8 +6,6 @@ its own timeouts, which would count virtual time, are disabled or set very high.
 Upstream: k8s.io/apiserver/pkg/server/secure_serving.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import ssl

@@ -7,8 +7,6 @@ specification's dictionary.
 Left out: flow control (which kubectl's library also lacks), priorities, settings.
 """
 
-from __future__ import annotations
-
 import struct
 import zlib
 from collections.abc import Iterator, Mapping

@@ -7,8 +7,6 @@ Left out: protocols before v4.channel.k8s.io.
 Upstream: k8s.io/cri-streaming/pkg/streaming/remotecommand/httpstream.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.session import ERROR, RESIZE, STDERR, STDIN, STDOUT, Session

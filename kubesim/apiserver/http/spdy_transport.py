@@ -3,8 +3,6 @@
 Upstream: k8s.io/streaming/pkg/httpstream/spdy/upgrade.go, k8s.io/apiserver/pkg/util/proxy/streamtunnel.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from typing import Protocol

@@ -6,8 +6,6 @@ Left out: a shorter limit that a client asks for; the `timeout` parameter is onl
 Upstream: k8s.io/apiserver/pkg/server/filters/timeout.go, maxinflight.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from types import TracebackType
 from typing import Self

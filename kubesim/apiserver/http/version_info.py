@@ -3,8 +3,6 @@
 Upstream: k8s.io/component-base/version.
 """
 
-from __future__ import annotations
-
 import platform
 
 from kubesim import KUBERNETES_MINOR, KUBERNETES_VERSION

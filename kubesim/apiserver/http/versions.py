@@ -9,8 +9,6 @@ Left out: the annotations in which autoscaling/v1 keeps the other metrics, the b
 Upstream: pkg/apis/*/v1/conversion.go.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -3,8 +3,6 @@
 Upstream: k8s.io/apiserver/pkg/endpoints/filters/warning.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 

@@ -4,8 +4,6 @@
 Upstream: k8s.io/apiserver/pkg/endpoints/handlers/watch.go.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import msgspec

@@ -3,8 +3,6 @@
 Upstream: k8s.io/apiserver/pkg/endpoints/handlers/response.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.stored import Object

@@ -6,8 +6,6 @@ variants send text with a digit for the channel.
 Upstream: k8s.io/apiserver/pkg/util/proxy/{streamtranslator,websocket}.go, k8s.io/cri-streaming, k8s.io/streaming.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 from collections.abc import Callable

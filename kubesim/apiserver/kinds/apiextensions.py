@@ -5,8 +5,6 @@ Upstream: pkg/apis/apiextensions/v1/defaults.go and pkg/registry/customresourced
 k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, ClassVar
 

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/apiregistration/{v1/defaults.go,validation} in k8s.io/kube-aggregator, printAPIService.
 """
 
-from __future__ import annotations
-
 import base64
 from typing import Any, ClassVar
 

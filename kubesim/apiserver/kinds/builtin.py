@@ -3,8 +3,6 @@
 A kind that is not listed gets the default strategy. Custom resources are handled by `kubesim.apiserver.crd`.
 """
 
-from __future__ import annotations
-
 from kubesim.api.extension import METRICS_GROUP
 from kubesim.api.resources import Resource
 from kubesim.apiserver.kinds import (

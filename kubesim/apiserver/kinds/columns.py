@@ -5,8 +5,6 @@ directly or taken from the schema of the field that it shows.
 Upstream: metav1.TableColumnDefinition, pkg/printers/internalversion/printers.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 Upstream: pkg/registry/coordination/lease, printLease.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError

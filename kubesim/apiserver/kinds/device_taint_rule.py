@@ -4,8 +4,6 @@ Upstream: pkg/registry/resource/devicetaintrule, pkg/apis/resource/v1/defaults.g
 Left out: the controller that evicts the Pods which use a tainted device.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar
 

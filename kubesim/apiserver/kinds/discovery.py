@@ -3,8 +3,6 @@
 Upstream: pkg/apis/discovery/{v1/defaults.go,validation}, pkg/registry/discovery/endpointslice, printEndpointSlice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Left out: rejecting the annotation `flowcontrol.k8s.io/v1beta3-preserve-zero-con
 Upstream: pkg/apis/flowcontrol/v1/defaults.go, printFlowSchema, printPriorityLevelConfiguration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar
 

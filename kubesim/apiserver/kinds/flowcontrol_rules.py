@@ -4,8 +4,6 @@ The specs of the mandatory objects `exempt` and `catch-all` are not compared wit
 Upstream: pkg/apis/flowcontrol/validation.
 """
 
-from __future__ import annotations
-
 import math
 
 from kubesim.api.errors import FieldError

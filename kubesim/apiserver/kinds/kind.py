@@ -3,8 +3,6 @@
 Fields and their types come from the schema. Names and subresources come from `kubesim.api.resources`.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.stored import Object

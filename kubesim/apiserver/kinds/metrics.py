@@ -1,7 +1,5 @@
 """The table columns of metrics.k8s.io, which metrics-server serves. Upstream: its pkg/api/table.go."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.quantity import format_quantity, milli

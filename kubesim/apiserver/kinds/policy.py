@@ -4,8 +4,6 @@ Left out: validation of the conditions in the status.
 Upstream: pkg/apis/policy/validation, printPodDisruptionBudget.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError

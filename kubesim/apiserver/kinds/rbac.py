@@ -3,8 +3,6 @@
 Upstream: pkg/apis/rbac/{v1/defaults.go,validation}, printRoleBinding.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError

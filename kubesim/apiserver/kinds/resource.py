@@ -3,8 +3,6 @@
 Upstream: pkg/apis/resource/v1/defaults.go, printResourceClaim, printResourceSlice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 

@@ -5,8 +5,6 @@ request policies, and the status of a ResourceClaim. A list beside the value of 
 Upstream: pkg/apis/resource/validation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from functools import partial

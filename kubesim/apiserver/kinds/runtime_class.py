@@ -4,8 +4,6 @@ Left out: an overhead below 1m is rounded up, where upstream keeps it.
 Upstream: pkg/apis/node/validation, pkg/registry/node/runtimeclass, printRuntimeClass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, ClassVar
 

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/scheduling/{v1/defaults.go,validation}, printPriorityClass.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.errors import FieldError

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/storage/{v1/defaults.go,validation}, printStorageClass, printVolumeAttachment, printCSIDriver, …
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar
 

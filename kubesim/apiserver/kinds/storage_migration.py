@@ -4,8 +4,6 @@ Upstream: pkg/registry/storagemigration, pkg/apis/storagemigration/validation, p
 Left out: the controller that rewrites the objects.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, ClassVar

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/storage/validation, pkg/api/storage/util.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.errors import FieldError

@@ -12,8 +12,6 @@ Upstream: FieldManager.Apply in k8s.io/apimachinery/pkg/util/managedfields, Upda
 sigs.k8s.io/structured-merge-diff/v6/merge.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.errors import ApiError, BadRequestError

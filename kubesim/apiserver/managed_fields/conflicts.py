@@ -3,8 +3,6 @@
 Upstream: conflict.go in k8s.io/apimachinery/pkg/util/managedfields/internal.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.errors import ConflictError

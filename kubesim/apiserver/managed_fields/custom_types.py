@@ -7,8 +7,6 @@ Left out: a field that has properties but no type accepts only objects.
 Upstream: k8s.io/kube-openapi/pkg/schemaconv, and newBuilder in k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from kubesim.api.schema.node import (
     ANY,
     BOOL,

@@ -9,8 +9,6 @@ Left out: the manager names in entries that a client sends are not validated.
 Upstream: k8s.io/apimachinery/pkg/util/managedfields/internal, managedfields.go, capmanagers.go and stripmeta.go.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from typing import Any

@@ -8,8 +8,6 @@ Left out: upstream records an annotation whose value is null as "".
 Upstream: lastappliedmanager.go and lastappliedupdater.go in k8s.io/apimachinery/pkg/util/managedfields/internal.
 """
 
-from __future__ import annotations
-
 from kubesim.api import json_codec
 from kubesim.api.go_text import HTML_ESCAPES
 from kubesim.api.meta import with_fields

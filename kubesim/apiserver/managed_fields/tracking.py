@@ -11,8 +11,6 @@ Upstream: FieldManager.Update in k8s.io/apimachinery/pkg/util/managedfields, Upd
 sigs.k8s.io/structured-merge-diff/v6/merge.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from functools import cached_property, lru_cache
 from types import MappingProxyType

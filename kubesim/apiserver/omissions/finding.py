@@ -3,8 +3,6 @@
 Upstream has no counterpart; the warnings reach the client like those of `WarningsOnCreate`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Warns about HTTP probes that always pass, because kubesim does not run the program. Upstream has no counterpart."""
 
-from __future__ import annotations
-
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.api.views import Container

@@ -4,8 +4,6 @@ A row belongs here only if it changes a result that a user can observe, and if a
 Upstream has no counterpart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

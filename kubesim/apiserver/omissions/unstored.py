@@ -1,7 +1,5 @@
 """Warns about lists that would not be empty, or would fail, in a real cluster. Upstream has no counterpart."""
 
-from __future__ import annotations
-
 from kubesim.api import resources
 from kubesim.apiserver.access import RequestContext
 from kubesim.apiserver.omissions.finding import WARNING_PREFIX, is_from_component

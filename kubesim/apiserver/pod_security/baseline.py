@@ -3,8 +3,6 @@
 Upstream: k8s.io/pod-security-admission/policy/check_*.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.stored import Object

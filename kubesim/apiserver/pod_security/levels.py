@@ -7,8 +7,6 @@ Upstream: k8s.io/pod-security-admission/{api/helpers.go,policy/registry.go}. Lef
 before 1.19.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 Upstream: k8s.io/pod-security-admission/policy/{visitor,helpers}.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 

@@ -3,8 +3,6 @@
 Upstream: k8s.io/pod-security-admission/policy/check_*.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 from kubesim.apiserver.pod_security.baseline import PROFILES, seccomp_profile
 from kubesim.apiserver.pod_security.parts import (

@@ -6,8 +6,6 @@ Left out: the check for path traversal in the key, since keys here have no prefi
 Upstream: k8s.io/apiserver/pkg/storage/continue.go.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 

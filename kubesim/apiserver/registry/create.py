@@ -9,8 +9,6 @@ when a name is generated again.
 Upstream: Store.Create in k8s.io/apiserver/pkg/registry/generic/registry, rest.BeforeCreate.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -5,8 +5,6 @@ Left out: the wording of Go's errors for DeleteOptions of the wrong type.
 Upstream: Store.Delete and Store.DeleteCollection in k8s.io/apiserver/pkg/registry/generic/registry.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

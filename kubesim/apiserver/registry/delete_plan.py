@@ -8,8 +8,6 @@ last finalizer, or by a second delete with a grace period of 0, which the kubele
 Upstream: rest.BeforeDelete, Store.updateForGracefulDeletionAndFinalizers, markAsDeleting.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Any
 

@@ -3,8 +3,6 @@
 Upstream has no counterpart; the conditions are those of Store.Delete and ShouldDeleteDuringUpdate.
 """
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.access import API_SERVER_NAME, RequestContext
 from kubesim.sim import Decision, Effect, Rule

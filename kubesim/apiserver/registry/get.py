@@ -11,8 +11,6 @@ Left out: upstream omits `retryAfterSeconds` from the error for an exact list at
 Upstream: GetList in k8s.io/apiserver/pkg/storage/cacher and k8s.io/apiserver/pkg/storage/etcd3.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

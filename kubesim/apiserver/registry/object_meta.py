@@ -3,8 +3,6 @@
 Upstream: k8s.io/apiserver/pkg/endpoints/handlers/rest.go, and pkg/registry/rest/meta.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import BadRequestError
 from kubesim.api.resources import Resource
 from kubesim.api.stored import Object

@@ -7,8 +7,6 @@ conflicts, the patch is applied again to the newer object. Server-side apply
 Upstream: k8s.io/apiserver/pkg/endpoints/handlers/patch.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.errors import (

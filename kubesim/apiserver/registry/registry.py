@@ -5,8 +5,6 @@ The verbs are functions that take a `Registry`: create.py, update.py, patch.py, 
 Upstream: genericregistry.Store in k8s.io/apiserver/pkg/registry/generic/registry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from typing import Protocol
 

@@ -11,8 +11,6 @@ pkg/registry/GROUP/KIND/strategy.go for each kind.
 """
 
 # ruff: noqa: ARG002 (the default methods ignore their arguments)
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any, ClassVar, Self

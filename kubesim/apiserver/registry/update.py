@@ -11,8 +11,6 @@ APIService's generateName.
 Upstream: Store.Update in k8s.io/apiserver/pkg/registry/generic/registry, rest.BeforeUpdate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -10,8 +10,6 @@ the same holds for the watches of built-in components.
 Upstream: Watch in k8s.io/apiserver/pkg/storage/cacher.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from typing import overload

@@ -7,8 +7,6 @@ separate resource, so it does not copy the node's topology labels.
 Upstream: BindingREST and LegacyBindingREST in pkg/registry/core/pod/storage/storage.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -3,8 +3,6 @@
 Upstream: streamLocation, LogLocation and validateContainer in pkg/registry/core/pod/strategy.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable
 
 import msgspec

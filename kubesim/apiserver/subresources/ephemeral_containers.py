@@ -9,8 +9,6 @@ Upstream: podEphemeralContainersStrategy in pkg/registry/core/pod/strategy.go, V
 in pkg/apis/core/validation/validation.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.api.errors import FieldError

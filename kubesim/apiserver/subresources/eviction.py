@@ -6,8 +6,6 @@ eviction_plan.py decides. The eviction decrements `status.disruptionsAllowed` an
 Upstream: EvictionREST in pkg/registry/core/pod/storage/eviction.go.
 """
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 

@@ -4,8 +4,6 @@ The Eviction API applies the plan, and `kubesim why` calls the same function on 
 Upstream: EvictionREST.Create and checkAndDecrement in pkg/registry/core/pod/storage/eviction.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -7,8 +7,6 @@ Left out: upstream reports a missing Pod before a missing command.
 Upstream: pkg/registry/core/pod/rest/subresources.go, k8s.io/apiserver/pkg/util/proxy/streamtranslator.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api import json_codec

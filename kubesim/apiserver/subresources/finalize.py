@@ -3,8 +3,6 @@
 Upstream: FinalizeREST in pkg/registry/core/namespace/storage.
 """
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 from kubesim.api.wire import Response
 from kubesim.apiserver.access import RequestContext

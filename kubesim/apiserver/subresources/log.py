@@ -4,8 +4,6 @@ Left out: the status 204 for a Pod without a node.
 Upstream: LogREST in pkg/registry/core/pod/rest/log.go, LocationStreamer in k8s.io/apiserver/pkg/registry/generic/rest.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.errors import (

@@ -7,8 +7,6 @@ Left out: connection upgrades, the scheme in the URL, and ports of a node other 
 Upstream: pkg/registry/core/{pod,service,node}/rest, and ResourceLocation in their strategies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.errors import (

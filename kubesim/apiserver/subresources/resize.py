@@ -6,8 +6,6 @@ Upstream: podResizeStrategy in pkg/registry/core/pod/strategy.go, ValidatePodRes
 pkg/apis/core/validation/validation.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import FieldError
 from kubesim.api.quantity import milli
 from kubesim.api.services import MIRROR_POD

@@ -12,8 +12,6 @@ Upstream: ScaleREST in pkg/registry/{apps,core}/KIND/storage, and in pkg/registr
 k8s.io/apiextensions-apiserver; scalehandler.go in k8s.io/apimachinery/pkg/util/managedfields.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.errors import BadRequestError, InternalError, conflict, invalid, not_found

@@ -6,8 +6,6 @@ Upstream: k8s.io/apimachinery/pkg/util/validation/ip.go (strict since v1.36), Va
 pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 import re
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_network
 

@@ -3,8 +3,6 @@
 Upstream: validateProjectionSources in pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import invalid, not_supported, required

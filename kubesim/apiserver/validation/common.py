@@ -4,8 +4,6 @@ An "optional" rule is for a field that is a pointer in Go: it may be absent, but
 Upstream: k8s.io/apimachinery/pkg/util/validation, and the helpers in pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence, Sized
 from typing import Any

@@ -3,8 +3,6 @@
 Upstream: ValidateConditions in k8s.io/apimachinery/pkg/apis/meta/v1/validation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 Upstream: validateResourceRequirements and validatePodResources in pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import Any
 

@@ -4,8 +4,6 @@ Upstream: validateContainers, validateInitContainers, validateContainerCommon, v
 pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import msgspec

@@ -5,8 +5,6 @@ is printed as `null`. A kind uses them for the fields whose tags upstream enforc
 Upstream: k8s.io/apimachinery/pkg/api/validate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Upstream: ValidateEnv, ValidateEnvFrom, validateObjectFieldSelector and validate
 pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from typing import Any

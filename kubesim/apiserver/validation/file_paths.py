@@ -4,8 +4,6 @@ Upstream: validateLocalDescendingPath, validatePathNoBacksteps and ValidateLocal
 pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import FieldError
 from kubesim.api.validation.field import invalid
 

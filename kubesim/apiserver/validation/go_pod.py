@@ -6,8 +6,6 @@ types have the fields of the versioned types (`kubesim.api.types`) without JSON 
 Upstream: pkg/apis/core/types.go, Diff in k8s.io/apimachinery/pkg/util/diff.
 """
 
-from __future__ import annotations
-
 import json
 from difflib import unified_diff
 from functools import cache

@@ -3,8 +3,6 @@
 Upstream: ValidatePodSpec, ValidatePodTemplateSpec and ValidatePodUpdate in pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.errors import FieldError

@@ -8,8 +8,6 @@ Upstream: ValidatePodSpecificAnnotations and ValidatePodSpecificAnnotationUpdate
 applyAppArmorVersionSkew in pkg/registry/core/pod, pkg/api/pod/warnings.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

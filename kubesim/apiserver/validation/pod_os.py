@@ -4,8 +4,6 @@ Upstream: validateOS, validateLinux, validateWindows, validateWindowsSecurityCon
 validateWindowsHostProcessPod in pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubesim.api.errors import FieldError

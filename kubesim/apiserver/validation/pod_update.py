@@ -3,8 +3,6 @@
 Upstream: ValidatePodUpdate in pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from kubesim.api.equality import is_semantically_equal
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import field

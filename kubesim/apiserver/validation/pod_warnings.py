@@ -4,8 +4,6 @@ Left out: the warning about fractional bytes that an overflow causes upstream, f
 Upstream: pkg/api/pod/warnings.go, pkg/api/node/util.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.quantity import canonical, parse

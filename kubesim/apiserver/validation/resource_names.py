@@ -4,8 +4,6 @@ A name without a slash must be a standard resource. A name with a slash is an ex
 Upstream: pkg/apis/core/helper/helpers.go, validateResourceName in pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.errors import FieldError

@@ -4,8 +4,6 @@ Unlike upstream, the error about a key that is repeated in `matchLabelKeys` has 
 Upstream: validateAffinity, ValidateTolerations and validateTopologySpreadConstraints in pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import Struct, duplicate, each, forbidden, invalid, not_supported, required

@@ -4,8 +4,6 @@ Left out: upstream allows `allowPrivilegeEscalation: false` in an update of a te
 Upstream: ValidateSecurityContext and validatePodSpecSecurityContext in pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -4,8 +4,6 @@ Upstream: ValidateLabelSelector in k8s.io/apimachinery/pkg/apis/meta/v1/validati
 pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import Struct, each, forbidden, invalid, required

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/core/validation/names.go, and ValidateUserAnnotations in the same package.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubesim.api.errors import FieldError

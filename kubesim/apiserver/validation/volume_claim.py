@@ -3,8 +3,6 @@
 Upstream: ValidatePersistentVolumeClaimSpec and ValidatePersistentVolumeClaimTemplate in pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import with_fields
 from kubesim.api.quantity import canonical, parse

@@ -4,8 +4,6 @@ The kubelet no longer mounts most of these in-tree volume plugins, but the API s
 Upstream: validateISCSIVolumeSource and its neighbors in pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

@@ -6,8 +6,6 @@ Upstream: ValidateVolumes, validateVolumeSource, ValidateVolumeMounts and Valida
 pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`kubesim addons`: list, enable and disable the optional components of a cluster."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote

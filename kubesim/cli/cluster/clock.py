@@ -1,7 +1,5 @@
 """`kubesim pause`, `resume`, `step`, `speed`, `clock`: control of a cluster's virtual time."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

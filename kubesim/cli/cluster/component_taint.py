@@ -3,8 +3,6 @@
 A simulated container reports success without running, so a real Job on such a node would complete without effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError

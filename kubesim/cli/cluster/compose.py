@@ -1,7 +1,5 @@
 """`kubesim compose`: converts a Compose file to Kubernetes objects, and prints or applies them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Applies the objects of a Compose file to a cluster, waits until they are ready, and says how to reach them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """`kubesim delete`: deletes a cluster, its files and its kubeconfig entries."""
 
-from __future__ import annotations
-
 import shlex
 from functools import partial
 from pathlib import Path

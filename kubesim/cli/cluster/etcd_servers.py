@@ -1,7 +1,5 @@
 """The options of `kubesim start` for an external etcd, named as in kube-apiserver."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any

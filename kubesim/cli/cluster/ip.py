@@ -1,7 +1,5 @@
 """`kubesim ip`: prints a node's address."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """`kubesim kubectl`: runs the installed or the built-in kubectl against a kubesim cluster."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """`kubesim mcp`: exposes a cluster to an AI agent as Model Context Protocol tools."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable
 from functools import wraps

@@ -1,7 +1,5 @@
 """minikube's commands and addons that kubesim has no use for. Lab sheets contain them, so each names what to do."""
 
-from __future__ import annotations
-
 import click
 
 ANY_ARGUMENTS = {"ignore_unknown_options": True, "allow_extra_args": True}

@@ -1,7 +1,5 @@
 """Options of `minikube start` that `kubesim start` accepts: a node's size, addons, driver and Kubernetes version."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """`kubesim node`: manages the nodes of a cluster."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

@@ -1,7 +1,5 @@
 """`kubesim list`, and the minikube-style command `kubesim profile`."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

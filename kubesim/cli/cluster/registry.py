@@ -1,7 +1,5 @@
 """`kubesim registry` and `kubesim image`: publish images, load them onto nodes, and inject registry faults."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

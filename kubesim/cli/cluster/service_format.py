@@ -1,7 +1,5 @@
 """minikube's options for the URLs that `service` prints: --format and --https."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from urllib.parse import urlsplit

@@ -1,7 +1,5 @@
 """The node ports that a cluster of `kubesim minikube-env` keeps open on 127.0.0.1, as the commands show them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 

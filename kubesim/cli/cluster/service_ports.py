@@ -1,7 +1,5 @@
 """The ports of Services that `kubesim service` and `kubesim tunnel` open, and the notices about their Pods."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import click

@@ -1,7 +1,5 @@
 """The local ports of `kubesim service` and `kubesim tunnel`. Each connection is relayed over a separate WebSocket."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress

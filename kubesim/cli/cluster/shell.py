@@ -1,7 +1,5 @@
 """`kubesim shell`: runs the simulated shell in this terminal, connected to a cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """`kubesim ssh`: opens a shell on a simulated node."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

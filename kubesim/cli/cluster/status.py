@@ -1,7 +1,5 @@
 """`kubesim status`: shows the status of a cluster and each of its components."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

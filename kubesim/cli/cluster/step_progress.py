@@ -1,7 +1,5 @@
 """The progress of a long step on standard error: a bar on a terminal, and a few plain lines elsewhere."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from collections.abc import Sequence

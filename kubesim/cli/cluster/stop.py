@@ -1,7 +1,5 @@
 """`kubesim stop`: stops a cluster and keeps its state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import click

@@ -1,7 +1,5 @@
 """`kubesim tunnel`: gives LoadBalancer Services an external IP, and opens their ports on this machine."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 from typing import Any

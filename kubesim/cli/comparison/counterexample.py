@@ -1,7 +1,5 @@
 """What `replay` and `compare scenario` print after a counterexample: how to check its property on the real cluster."""
 
-from __future__ import annotations
-
 import shlex
 
 from kubesim.compare.scenarios.request import RealRuns

@@ -1,7 +1,5 @@
 """`kubesim compare scenario`, `lessons` and `selftest`: runs lessons on both sides, and prints the results."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from contextlib import redirect_stdout

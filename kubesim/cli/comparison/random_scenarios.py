@@ -1,7 +1,5 @@
 """`kubesim compare random`: prints the results of generated scenarios."""
 
-from __future__ import annotations
-
 from collections import Counter
 from importlib.util import find_spec
 from pathlib import Path

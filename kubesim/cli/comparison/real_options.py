@@ -1,7 +1,5 @@
 """Shared by `kubesim replay` and `kubesim record`: the options for a real cluster, and how a run ends."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager

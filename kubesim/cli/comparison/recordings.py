@@ -1,7 +1,5 @@
 """Outputs the comparison of two sets of runs: on the terminal, as JSON or as a page."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

@@ -1,7 +1,5 @@
 """A comparison on a terminal: a lesson's table of expectations, and what differs in each step."""
 
-from __future__ import annotations
-
 import sys
 import textwrap
 from collections.abc import Iterable, Sequence

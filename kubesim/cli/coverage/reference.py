@@ -3,8 +3,6 @@
 python -m kubesim.cli.coverage.reference > docs/reference/coverage.md
 """
 
-from __future__ import annotations
-
 import importlib
 import inspect
 from collections.abc import Iterable, Iterator

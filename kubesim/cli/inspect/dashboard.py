@@ -1,7 +1,5 @@
 """`kubesim dashboard`: opens the dashboard of a running cluster in the browser."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

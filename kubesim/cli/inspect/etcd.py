@@ -1,7 +1,5 @@
 """`kubesim etcd`: serves a standalone etcd, reads a cluster's keys, and manages snapshots."""
 
-from __future__ import annotations
-
 import json
 import signal
 from contextlib import suppress

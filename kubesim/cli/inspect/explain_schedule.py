@@ -1,7 +1,5 @@
 """`kubesim explain-schedule`: explains why a Pod was scheduled to a node, or why it is unschedulable."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

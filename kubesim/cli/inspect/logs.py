@@ -1,7 +1,5 @@
 """`kubesim logs`: prints the log of a cluster's background process."""
 
-from __future__ import annotations
-
 from collections import deque
 from pathlib import Path
 from threading import Event

@@ -1,7 +1,5 @@
 """`kubesim narrate`: narrates a recording in the words of `kubesim run`, or lists what its stops can select."""
 
-from __future__ import annotations
-
 import click
 
 from kubesim.cli.shared.narration_options import line_printer, tell_option

@@ -1,7 +1,5 @@
 """`kubesim proxy`: shows the Service rules that kube-proxy has programmed on a node."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

@@ -1,7 +1,5 @@
 """`kubesim report`: exports a recorded run as HTML, SVG or Markdown."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """`kubesim trace-packet`: traces one connection, hop by hop."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`kubesim watch`: narrates a running cluster while the user works with it in another window."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from threading import Event
 

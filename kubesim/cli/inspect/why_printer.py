@@ -1,7 +1,5 @@
 """Prints the answer of `kubesim why`."""
 
-from __future__ import annotations
-
 import sys
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`kubesim course`: guides a student through a sequence of lessons, experiments and exercises."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Iterator, Sequence

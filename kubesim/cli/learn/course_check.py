@@ -1,7 +1,5 @@
 """`kubesim course check`: reports the problems of a teacher's course.yaml and of the steps in its directory."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Iterator

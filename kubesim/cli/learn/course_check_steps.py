@@ -1,7 +1,5 @@
 """Runs one step of a teacher's course for `kubesim course check`, and collects its errors and warnings."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from functools import partial

@@ -1,7 +1,5 @@
 """The output of `kubesim course show`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Serves the pages of the courses and opens them in a browser: until Ctrl-C, or in a background process."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """`kubesim run` of a drill on a terminal: its levels in order, each until the student completes it."""
 
-from __future__ import annotations
-
 import re
 import sys
 from functools import cache

@@ -1,7 +1,5 @@
 """`kubesim exercise`: starts a broken cluster for a student to fix with kubectl, and checks the result."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from pathlib import Path

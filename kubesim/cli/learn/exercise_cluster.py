@@ -1,7 +1,5 @@
 """Starts the cluster of an exercise, with the confirmation prompts before and the messages after."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`kubesim exercise test`: runs the solutions and the mistakes of an exercise, and prints each result."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import click

@@ -1,7 +1,5 @@
 """Prints the question, hints and solution of an exercise, as plain text or Markdown."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """The end of `kubesim run` for an experiment: its settings, measurements and goals."""
 
-from __future__ import annotations
-
 import shlex
 
 import click

@@ -1,7 +1,5 @@
 """`kubesim lab`: write a component of Kubernetes, and check it stage by stage."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """`kubesim lab check`: checks a student's directory in a worker process, once or after every change."""
 
-from __future__ import annotations
-
 import gc
 import shutil
 import sys

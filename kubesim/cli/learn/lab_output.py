@@ -1,7 +1,5 @@
 """Prints the results of `kubesim lab check`."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Lists lessons, experiments and exercises by topic and level, and marks the completed ones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any

@@ -4,8 +4,6 @@ These are the records that the narrator and recordings use (faults, scheduling a
 changes). Times are virtual.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 from typing import Any, TextIO
 

@@ -1,7 +1,5 @@
 """Stores a student's progress in a lesson, an experiment or a drill after `kubesim run`."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 from typing import NamedTuple

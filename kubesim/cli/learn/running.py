@@ -1,7 +1,5 @@
 """What `kubesim run` does with a scenario: loads it, runs it, prints the narration and writes the recording."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import os

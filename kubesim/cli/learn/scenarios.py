@@ -1,7 +1,5 @@
 """`kubesim scenarios`: lists and shows the built-in scenarios, and saves new ones."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

@@ -3,8 +3,6 @@
 It has the commands of the browser version, but its clock never stays paused, because a test has no user to resume it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

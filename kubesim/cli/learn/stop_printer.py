@@ -1,7 +1,5 @@
 """Prints the stops of a running scenario, with its commands, their output and the expectations."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable, Sequence

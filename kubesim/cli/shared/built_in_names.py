@@ -1,7 +1,5 @@
 """A built-in name takes precedence over a directory with that name, which can surprise the directory's author."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Validates the broker URL for the commands that use MQTT or a classroom."""
 
-from __future__ import annotations
-
 import getpass
 import importlib.util
 import os

@@ -3,8 +3,6 @@
 click calls these only when Tab is pressed. They return nothing if the cluster does not answer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """Shared by the commands for real clusters: the kubeconfig and context options, and error handling."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The profiles that a command uses without -p, and how they differ from those that minikube tutorials assume."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

@@ -1,7 +1,5 @@
 """Options and checks shared by the commands that serve or use etcd over gRPC."""
 
-from __future__ import annotations
-
 from importlib.util import find_spec
 
 import click

@@ -1,7 +1,5 @@
 """The option `--extra-config` of `kubesim start`."""
 
-from __future__ import annotations
-
 import click
 
 

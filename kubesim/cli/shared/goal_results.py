@@ -1,7 +1,5 @@
 """What the commands that check goals have in common: the exit code, and the text of an undecided goal."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

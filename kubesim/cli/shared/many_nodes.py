@@ -1,7 +1,5 @@
 """The note about numpy that `run` and `start` print for a large cluster."""
 
-from __future__ import annotations
-
 from importlib.util import find_spec
 
 import click

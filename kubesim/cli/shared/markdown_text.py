@@ -1,7 +1,5 @@
 """Renders the inline Markdown of a lesson for a terminal."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import TYPE_CHECKING
 

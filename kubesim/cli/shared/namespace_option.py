@@ -1,7 +1,5 @@
 """The namespace that a command uses without -n: that of kubectl's context, if the context is the same cluster."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

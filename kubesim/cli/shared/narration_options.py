@@ -1,7 +1,5 @@
 """Options that `watch` and `narrate` share: the level of detail, and the format of lines."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """`--output`: text, JSON or YAML, and minikube's formats for tools that run kubesim as minikube."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from typing import Any

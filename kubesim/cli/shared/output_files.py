@@ -1,7 +1,5 @@
 """Writes recordings, and keeps them and reports from overwriting the user's source files."""
 
-from __future__ import annotations
-
 import gzip
 import os
 from collections.abc import Iterable

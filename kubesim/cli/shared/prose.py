@@ -1,7 +1,5 @@
 """Wraps text to the width of the terminal. It does not use Rich, which is slow to import."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

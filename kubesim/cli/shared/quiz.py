@@ -1,7 +1,5 @@
 """Asks questions on a terminal. In a turn, each choice states its facts, in place of the figure."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Iterator, Sequence
 from itertools import groupby

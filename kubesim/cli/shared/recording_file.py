@@ -1,7 +1,5 @@
 """Loads a recording from a file, or produces one by running a scenario."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Completes a run: runs the other cases of an experiment, and adds the last stop to the recording."""
 
-from __future__ import annotations
-
 import io
 from typing import TYPE_CHECKING
 

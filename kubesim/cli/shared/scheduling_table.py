@@ -1,7 +1,5 @@
 """Formats a scheduling attempt: the score table, the nodes that were filtered out, and why the chosen node won."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

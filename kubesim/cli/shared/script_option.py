@@ -1,7 +1,5 @@
 """The option --allow-scripts: consent in advance, for all that `kubesim.cli.shared.trust` would ask about."""
 
-from __future__ import annotations
-
 import click
 
 

@@ -1,7 +1,5 @@
 """Shared by the commands for a background cluster: profile selection and error handling."""
 
-from __future__ import annotations
-
 import functools
 import math
 import re

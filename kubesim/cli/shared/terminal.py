@@ -1,7 +1,5 @@
 """Terminal output: colors on a terminal, and plain text elsewhere."""
 
-from __future__ import annotations
-
 from typing import NoReturn
 
 from rich.console import Console

@@ -1,7 +1,5 @@
 """Prints the narration or the stops of a run as it proceeds, with colours and a progress line on a terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, TextIO
 

@@ -1,7 +1,5 @@
 """Asks before a scenario, an exercise or a lab runs Python, reads files outside its directory, or calls a URL."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Sequence

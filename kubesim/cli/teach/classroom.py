@@ -1,7 +1,5 @@
 """`kubesim classroom`: shows a teacher the state of all students' clusters."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import sys

@@ -1,7 +1,5 @@
 """`kubesim grade`: grades the solutions of many students or AI agents."""
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Mapping, Sequence

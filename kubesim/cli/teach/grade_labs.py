@@ -1,7 +1,5 @@
 """`kubesim grade` for labs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import product

@@ -1,7 +1,5 @@
 """Prints the results of `kubesim grade`: as tables for a terminal, or as CSV for a gradebook."""
 
-from __future__ import annotations
-
 import csv
 import re
 import sys

@@ -1,7 +1,5 @@
 """Writes the grades of labs and exercises as Gradescope's results.json."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`kubesim new`: creates a working course, lesson, experiment, exercise or Gradescope autograder."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

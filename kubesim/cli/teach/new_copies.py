@@ -1,7 +1,5 @@
 """The files of `kubesim new … --from NAME`: a copy of a built-in step or course that works in another directory."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Writes a lesson or an experiment about the user's application for `--from FILE`, and describes it."""
 
-from __future__ import annotations
-
 import os
 from functools import partial
 from pathlib import Path

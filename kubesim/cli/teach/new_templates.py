@@ -1,7 +1,5 @@
 """The small working lesson, experiment, exercise and course that `kubesim new` creates."""
 
-from __future__ import annotations
-
 from kubesim.cli.teach.schema import with_schema
 
 HEAD = """\

@@ -4,8 +4,6 @@ They are generated from the models that load the files. The models only know par
 module adds the accepted input formats and the short forms that are expanded before validation.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """`kubesim site` and `kubesim share` for the browser version, and `kubesim run` for its downloads."""
 
-from __future__ import annotations
-
 import re
 import sys
 from contextlib import nullcontext

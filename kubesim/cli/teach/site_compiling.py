@@ -1,7 +1,5 @@
 """Runs in Pyodide: simulates a student's visit, and writes the bytecode of every imported module to /out."""
 
-from __future__ import annotations
-
 import json
 import py_compile
 import sys

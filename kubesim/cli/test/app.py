@@ -1,7 +1,5 @@
 """`kubesim test app`: searches for disruptions that an application does not survive."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """`kubesim envtest`: writes the binaries that run the tests of Go operators on kubesim."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

@@ -1,7 +1,5 @@
 """`kubesim test`: property tests from the command line. Each subcommand is imported only when it is used."""
 
-from __future__ import annotations
-
 import importlib
 from typing import override
 

@@ -1,7 +1,5 @@
 """`kubesim test operator`: the fault search of `simulate` without pytest, and the replay of its failures."""
 
-from __future__ import annotations
-
 import math
 import shlex
 import shutil

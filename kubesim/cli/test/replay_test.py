@@ -1,7 +1,5 @@
 """`kubesim test replay`: replays a failure that `simulate` or `kubesim test operator` found."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`kubesim scheduler compare`: runs one workload with two scheduler configurations."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

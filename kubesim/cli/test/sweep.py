@@ -1,7 +1,5 @@
 """`kubesim sweep`: runs a scenario or a test with many seeds and settings."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

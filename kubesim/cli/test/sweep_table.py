@@ -1,7 +1,5 @@
 """The table of `kubesim sweep` for an experiment: a row for each combination, and a column for each measurement."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

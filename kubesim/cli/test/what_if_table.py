@@ -1,7 +1,5 @@
 """Prints the results of `kubesim what-if` as tables."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import click

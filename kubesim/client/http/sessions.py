@@ -6,8 +6,6 @@ uses one WebSocket per connection.
 Upstream: k8s.io/client-go/tools/remotecommand/websocket.go. Left out: the proxy subresource, WebSocket pings.
 """
 
-from __future__ import annotations
-
 from typing import Protocol
 
 import aiohttp

@@ -1,7 +1,5 @@
 """Closes a streaming response, such as a watch or a followed log."""
 
-from __future__ import annotations
-
 import aiohttp
 
 

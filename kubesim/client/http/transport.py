@@ -7,8 +7,6 @@ transport on a paced loop, and set `patience` to the loop's speed.
 Left out: HTTP/2 and its pings, protobuf, redirects.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -3,8 +3,6 @@
 Upstream: k8s.io/apimachinery/pkg/watch/streamwatcher.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import aiohttp

@@ -7,8 +7,6 @@ impersonation headers.
 Left out: compression. Upstream: k8s.io/client-go/tools/clientcmd/{client_config,validation}.go.
 """
 
-from __future__ import annotations
-
 import base64
 from pathlib import Path
 from typing import Any

@@ -4,8 +4,6 @@ Left out: refreshing the id-token, which kubectl does.
 Upstream: k8s.io/client-go/plugin/pkg/client/auth/oidc.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 from pathlib import Path

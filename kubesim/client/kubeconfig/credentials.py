@@ -5,8 +5,6 @@ credential expires or the API server rejects it.
 Upstream: k8s.io/client-go/transport/{round_trippers,token_source}.go.
 """
 
-from __future__ import annotations
-
 import base64
 from datetime import datetime, timedelta
 from pathlib import Path

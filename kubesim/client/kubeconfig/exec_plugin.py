@@ -6,8 +6,6 @@ directly to the user, because a login may print a URL there.
 Upstream: k8s.io/client-go/plugin/pkg/client/auth/exec/exec.go. Left out: the cache shared between clients.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import os

@@ -8,8 +8,6 @@ Every scalar is read as a string, so a password that looks like a number is pres
 Upstream: k8s.io/client-go/tools/clientcmd/loader.go.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path

@@ -6,8 +6,6 @@ except a range may have a port. Loopback addresses never use a proxy.
 Upstream: golang.org/x/net/http/httpproxy, and k8s.io/apimachinery/pkg/util/net/http.go for ranges.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from ipaddress import ip_address, ip_network
 from urllib.parse import urlsplit

@@ -4,8 +4,6 @@ An expired certificate is reported before connecting, because the server would o
 Upstream: k8s.io/client-go/transport/transport.go.
 """
 
-from __future__ import annotations
-
 import os
 import ssl
 import tempfile

@@ -4,8 +4,6 @@ The Pods run the pause image, which starts and stops quickly on every node. A br
 nothing sets, so it stays unready with any kubelet. Only the Pods of a Job that exit by themselves run a shell.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The moments of a run: when a fact gets a new value during a step. Those that are not races become expectations."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Reads the nodes of the real cluster, and decides which of them a case may use and disrupt."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubesim.api.meta import field

@@ -1,7 +1,5 @@
 """Writes a case as a scenario: one that expects what kubesim does, or one that expects what the real cluster did."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from itertools import accumulate

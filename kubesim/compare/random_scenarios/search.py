@@ -4,8 +4,6 @@ Hypothesis's own shrinker tries hundreds of candidates, and each real run takes 
 the few simplifications that `smaller_cases` lists.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum

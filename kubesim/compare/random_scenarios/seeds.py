@@ -1,7 +1,5 @@
 """Compares the generated scenarios of a range of seeds, and saves the smallest form of each that differs."""
 
-from __future__ import annotations
-
 import functools
 import re
 import tempfile

@@ -3,8 +3,6 @@
 Every value of a fact can be written as a check, so the expectations of a case are about these facts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Hypothesis strategies for cases: workloads and their timers, quotas, scaling, rollouts, deletions and taints."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Mapping

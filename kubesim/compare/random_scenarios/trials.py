@@ -4,8 +4,6 @@ The trials vary what kubesim cannot know about a real cluster. A moment that mov
 ends before a step whose final state does.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import math

@@ -4,8 +4,6 @@ A replay mostly waits. Scenarios run together if they stay in their namespaces a
 affects the whole cluster or fills its nodes runs alone, after the others.
 """
 
-from __future__ import annotations
-
 import asyncio
 import io
 from collections.abc import Callable, Mapping, Sequence

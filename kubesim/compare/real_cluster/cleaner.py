@@ -5,8 +5,6 @@ with collecting_failed_cleanups() as failed:
 print("\\n".join(failed.report()))
 """
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 from collections.abc import Callable, Iterator, Sequence

@@ -4,8 +4,6 @@ It uses only the journal, so it works the same after a normal end, after Ctrl-C,
 something cannot be undone, the user gets the commands to do it manually.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shlex

@@ -5,8 +5,6 @@ cluster's time: against a served cluster at speed 20, the event loop runs twenty
 uses the cluster's date. The times in a scenario then mean the same as in a simulation.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 

@@ -7,8 +7,6 @@ Upstream: cmd/kube-scheduler, cmd/kube-controller-manager, cmd/kubelet, cmd/kube
 likewise hollow).
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable, Sequence

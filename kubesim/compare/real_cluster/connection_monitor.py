@@ -9,8 +9,6 @@ The limits are in real seconds. They are counted in ticks of the event loop, so 
 busy or a test has blocked the loop does not count against the cluster.
 """
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect_left
 from collections import deque

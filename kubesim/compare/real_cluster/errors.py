@@ -1,7 +1,5 @@
 """The errors of commands on a real cluster, in one sentence for the user."""
 
-from __future__ import annotations
-
 from kubesim.api.errors import ForbiddenError
 
 # How errors and warnings refer to what is replayed. A test that is repeated on a real cluster replaces these words.

@@ -5,8 +5,6 @@ A scenario that fills its nodes states how much CPU must be free. Placeholder Po
 nodes, and on small nodes the scenario's CPU requests are scaled down.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 import msgspec

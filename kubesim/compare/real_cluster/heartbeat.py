@@ -4,8 +4,6 @@ The replay counts in an annotation of its namespace. A reader waits for the next
 `speed` is the number of loop seconds in a real one.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

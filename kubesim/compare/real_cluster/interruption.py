@@ -3,8 +3,6 @@
 The first Ctrl-C, SIGTERM or SIGHUP stops the run and lets its cleanup finish. Only a further Ctrl-C aborts the cleanup.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections.abc import Callable, Coroutine, Iterator

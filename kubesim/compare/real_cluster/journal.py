@@ -4,8 +4,6 @@ The journal is written before each action. After a crash, a cleanup on any machi
 and undo the changes: stopped or modified nodes, and cluster-scoped objects.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.errors import NotFoundError

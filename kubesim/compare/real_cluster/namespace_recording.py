@@ -4,8 +4,6 @@ The namespace is renamed to `default`, so that the recording can be compared wit
 written, so any context is allowed. Secrets are never read, because recordings do not include that kind.
 """
 
-from __future__ import annotations
-
 import asyncio
 import io
 import re

@@ -6,8 +6,6 @@ separate profile, and one command provides all that the scenario needs.
 Upstream: `updateExistingConfigFromFlags` in minikube's cmd/minikube/cmd/start_flags.go.
 """
 
-from __future__ import annotations
-
 import hashlib
 import shlex
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """What a replay has changed on a node, and how that is undone. Other changes of the node are kept."""
 
-from __future__ import annotations
-
 import shlex
 
 import msgspec

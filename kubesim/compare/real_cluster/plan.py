@@ -4,8 +4,6 @@ For each step, the plan lists what its kubectl commands change and which driver 
 impossible steps, and marks those that affect the whole cluster. It also lists the adaptations to the cluster.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 Its Pods are bound directly to a node. They are in a separate namespace, so that they are not recorded.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Finds the pulls in a recording, and recognizes the failures that are due to the registry instead of the image."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple

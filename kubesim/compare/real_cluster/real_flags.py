@@ -3,8 +3,6 @@
 The control plane's are in the commands of its static Pods, and a kubelet serves its configuration at /configz.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Gives kubectl the tables, the discovery and the OpenAPI documents of a real cluster, with a scenario's names."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.api.connection import ApiConnection, Reply

@@ -5,8 +5,6 @@ namespace. This transport translates every string of every object in both direct
 recordings are the same on both clusters. It also rejects writes outside the replay's namespaces.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from copy import copy

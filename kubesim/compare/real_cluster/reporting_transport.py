@@ -4,8 +4,6 @@ To support clusters of other versions, it also treats a kind that the API server
 Otherwise informers for that kind would never sync.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What a scenario needs from a real cluster: images, nodes and CPU. They are read from its steps and manifests."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The transport of the cleanup, which waits for an API server that is restarting or briefly unreachable."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

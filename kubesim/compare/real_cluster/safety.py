@@ -6,8 +6,6 @@ its objects in its own namespace, labeled `kubesim.dev/run`. Changes to nodes an
 --allow-disruption.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Collection

@@ -5,8 +5,6 @@ object, a changed spec, a deletion or a cordon. A node that stops sending heartb
 the draft before you run it.
 """
 
-from __future__ import annotations
-
 from itertools import count
 from pathlib import Path
 

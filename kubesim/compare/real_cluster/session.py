@@ -9,8 +9,6 @@ Closing undoes everything, however the replay ended; `cleaner.py` collects whate
 is lost or stalls, a run raises LostConnectionError instead of returning a result.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, closing

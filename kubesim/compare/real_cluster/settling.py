@@ -3,8 +3,6 @@
 A cluster has settled when it is in the state that kubesim predicts, or when it has stopped changing.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 

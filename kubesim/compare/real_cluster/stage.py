@@ -5,8 +5,6 @@ under the scenario's names. It also watches the nodes with their Leases and Even
 every scenario expects in its namespace.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Puts a scenario's static Pods on real nodes. They run in the replay's namespace, and the cleanup removes them."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

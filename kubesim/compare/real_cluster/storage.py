@@ -1,7 +1,5 @@
 """The PersistentVolumes of a replay, and minikube's hostPath provisioner, which replaces kubesim's."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 
 from kubesim.api.errors import ApiError, ForbiddenError, NotFoundError, TransportError

@@ -1,7 +1,5 @@
 """The images that a cluster pulls for some scenarios, and whether a scenario can do without one."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Sequence
 from contextlib import suppress

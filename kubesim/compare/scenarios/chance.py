@@ -3,8 +3,6 @@
 The sides differ only if every pair does: a real result is correct if kubesim produces it with any seed.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import product

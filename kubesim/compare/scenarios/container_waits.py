@@ -4,8 +4,6 @@ Real containers are slower than simulated ones, and only that excuses a delay. A
 wait: `initialDelaySeconds`, a preStop hook's `sleep`, a grace period that has expired, and a restart's back-off.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from enum import Enum

@@ -5,8 +5,6 @@ a stand-in is meant to behave as described. So kubesim also runs without the oth
 between its own runs with and without them says nothing about the real cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace

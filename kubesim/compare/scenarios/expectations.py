@@ -1,7 +1,5 @@
 """Compares what two runs did about one expectation, a counterexample's state, or the output of a step."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import pairwise, product
 

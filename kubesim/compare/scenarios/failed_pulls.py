@@ -1,7 +1,5 @@
 """Points out the images that only the real cluster could not pull."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubesim.compare.real_cluster.pull_failures import FailedPull, failed_pulls, no_verdict_message

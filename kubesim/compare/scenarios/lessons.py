@@ -1,7 +1,5 @@
 """Runs several lessons on a real and a simulated cluster, and compares each."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from pathlib import Path

@@ -4,8 +4,6 @@ Both sides of a comparison pass through this code, so a recording of a real clus
 were written after it. A step may have started late. The time windows of the expectations then move with it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import NamedTuple

@@ -4,8 +4,6 @@ The simulated side usually has empty nodes with the resources that those Pods le
 the scheduler scores a real node by the share of its resources that is requested.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubesim.api.meta import field

@@ -4,8 +4,6 @@ The scheduler breaks ties at random, and the Pods of other namespaces change its
 if all simulated runs have the same one, and one of them was in the situation of the real run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 A description never names a node, so two runs have the same one if they differ only in the choice between equal nodes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The recordings of both sides: their directories, the real ones that come with kubesim, and their comparison."""
 
-from __future__ import annotations
-
 import contextlib
 import gzip
 import tempfile

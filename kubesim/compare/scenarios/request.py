@@ -1,7 +1,5 @@
 """What to run on which real cluster. The command line imports this for its defaults, so it has no slow imports."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

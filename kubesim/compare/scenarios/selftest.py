@@ -3,8 +3,6 @@
 Users can send the file to confirm that a driver works with their cluster, or to report the differences.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from io import BytesIO

@@ -1,7 +1,5 @@
 """The values that something took during a run, such as a counter or the result of a check."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Hashable, Sequence
 

@@ -1,7 +1,5 @@
 """One run of a comparison, with all that the verdict reads from its recording."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from collections import Counter

@@ -1,7 +1,5 @@
 """The simulated side of a comparison: the same lesson, on the real cluster's nodes and with its step times."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ A state that is still changing is not compared at one instant: one run may lag a
 object that loops in both runs is only named.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

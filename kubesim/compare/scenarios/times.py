@@ -4,8 +4,6 @@ A time is measured from the cause that the author names, or else from a node's f
 A real cluster may be later by the time that its containers took longer than those of the other run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 The differences between their events become notes. With several runs, a difference counts only if every pair shows it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace

@@ -7,8 +7,6 @@ Upstream: k8s.io/sample-apiserver. Left out: the etcd beside it, the differences
 watches, field selectors, strategic and JSON patches, server-side apply.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ If the interpreter does not support a program, the log gives the reason, and the
 exit is expected, completes. Not supported: the interactive prompt, other modules with `-m`.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Generator, Sequence

@@ -1,7 +1,5 @@
 """The operating system interface of a Python program: the files, variables and clock of its container."""
 
-from __future__ import annotations
-
 import posixpath
 from datetime import UTC, date, datetime, tzinfo
 from hashlib import sha256

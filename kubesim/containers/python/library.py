@@ -3,8 +3,6 @@
 They run inside the sandbox and reach the container through the module `_container`, which `process.py` implements.
 """
 
-from __future__ import annotations
-
 SOCKET_SERVER = """
 import _container
 

@@ -1,7 +1,5 @@
 """The modules that a container has, whether or not the simulated interpreter supports them."""
 
-from __future__ import annotations
-
 from posixpath import dirname
 
 from kubesim.containers.known_images import KnownImage

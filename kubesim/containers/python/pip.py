@@ -1,7 +1,5 @@
 """The `pip` command. kubesim does not know what a package contains, so it only notes that something is installed."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 

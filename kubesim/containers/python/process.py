@@ -5,8 +5,6 @@ of a few kilobytes, which frees the interpreter for other programs. Random numbe
 the start time.
 """
 
-from __future__ import annotations
-
 import builtins
 from collections.abc import Generator
 from functools import cache

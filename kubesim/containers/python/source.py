@@ -4,8 +4,6 @@ Monty has few modules; `library.py` adds more. Calls that it lacks (`sys.exit`) 
 never add or remove a line, so tracebacks show the correct line numbers.
 """
 
-from __future__ import annotations
-
 import ast
 import warnings
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """The standard modules of an image's Python, which may be older or newer than the one that runs kubesim."""
 
-from __future__ import annotations
-
 import sys
 
 # By the release that has added or removed them. Before 3.12, images also had setuptools and wheel.

@@ -3,8 +3,6 @@
 A program exists in the images that ship it and in unknown images.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pkgutil import resolve_name

@@ -1,7 +1,5 @@
 """Arithmetic expansion, `$(( … ))`: 64-bit integers, variables and the C operators, including assignments."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import lru_cache

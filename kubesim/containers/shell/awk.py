@@ -4,8 +4,6 @@
 supported and cause an error.
 """
 
-from __future__ import annotations
-
 import math
 import operator
 import re

@@ -4,8 +4,6 @@ A node is a tuple of its kind and its children. Tokenizing depends on context: a
 and `/` starts a regular expression only if no value precedes it.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import Any, NamedTuple

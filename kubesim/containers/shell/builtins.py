@@ -1,7 +1,5 @@
 """Shell built-ins: commands that run in the shell itself because they change its state."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import partial

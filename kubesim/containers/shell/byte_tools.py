@@ -3,8 +3,6 @@
 Only the size and the beginning of a large file are stored (`LargeFile`). Unusual number formats are not supported.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import posixpath

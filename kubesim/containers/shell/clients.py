@@ -5,8 +5,6 @@ they read standard input. A command that the server does not simulate gets a not
 chart's script continues.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 import textwrap

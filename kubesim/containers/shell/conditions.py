@@ -4,8 +4,6 @@
 which distinguishes an operator from a value, and a pattern from a quoted string.
 """
 
-from __future__ import annotations
-
 import operator
 import re
 from collections.abc import Callable, Sequence

@@ -3,8 +3,6 @@
 Upstream: curl 8.17 with OpenSSL. Not supported: HTTP/2, proxies, cookies, client certificates, file uploads.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64encode
 from collections.abc import Generator, Sequence

@@ -1,7 +1,5 @@
 """The prompts and error messages of the shells in images: busybox ash, Debian's dash, and bash."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

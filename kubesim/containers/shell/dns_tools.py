@@ -7,8 +7,6 @@ loops forever, except with busybox 1.28 and older.
 Upstream: bin/dig of BIND, networking/nslookup.c of busybox. Not supported: multiple queries in dig, interactive use.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Generator, Sequence
 from typing import NamedTuple

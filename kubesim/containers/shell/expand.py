@@ -3,8 +3,6 @@
 Upstream: POSIX, "Word Expansions". Associative arrays are not supported.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Generator, Sequence
 from hashlib import sha256

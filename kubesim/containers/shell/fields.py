@@ -3,8 +3,6 @@
 Upstream: POSIX, "Word Expansions"; bash, "Brace Expansion".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import partial

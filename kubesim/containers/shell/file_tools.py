@@ -3,8 +3,6 @@
 Their output follows busybox. Not supported: file timestamps, hard links.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 import stat as modes

@@ -3,8 +3,6 @@
 Upstream: findutils/find.c of busybox. Files have no timestamps, so all count as new.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Generator, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """`grep`: prints the lines that match, as they arrive. Upstream: POSIX, "grep"."""
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Sequence

@@ -5,8 +5,6 @@ admin redis-initial-password` creates a password. Operators create the certifica
 generated keys are placeholders.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -1,7 +1,5 @@
 """A shell that reads its commands from standard input, with a prompt and a history on a terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from functools import partial
 

@@ -5,8 +5,6 @@ the whole string. The simulator extrapolates instead: a session whose memory kee
 busy for two virtual minutes is out of memory (ADR 25).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.sim import NANOSECONDS_PER_SECOND

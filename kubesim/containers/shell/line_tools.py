@@ -1,7 +1,5 @@
 """Tools that need all input lines at once: sort, tac, shuf, paste and diff. Locales are not supported."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager

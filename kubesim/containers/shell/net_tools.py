@@ -1,7 +1,5 @@
 """Helpers shared by the network tools: URLs, DNS lookups, connections and error messages."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Generator
 from ipaddress import IPv4Address

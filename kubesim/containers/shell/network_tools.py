@@ -5,8 +5,6 @@ ClusterIP does not respond to ping, because kube-proxy only translates ports. Op
 candidates. The output follows busybox, or iputils, net-tools and OpenBSD's nc in images that have them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Generator, Sequence
 from functools import partial

@@ -3,8 +3,6 @@
 Any package name is accepted. It installs a program of the same name unless `PROGRAMS_OF` lists others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.containers.program import ERR, OUT, Program, Sleep, Write

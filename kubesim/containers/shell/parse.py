@@ -4,8 +4,6 @@ Words keep their quotes until `expand.py` expands them. A here-document follows 
 ))` and arrays are also one word each.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import lru_cache

@@ -4,8 +4,6 @@ No pattern of a user reaches Python's `re` or `fnmatch`, which backtrack and can
 Upstream: POSIX, "Regular Expressions" and "Pattern Matching Notation".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

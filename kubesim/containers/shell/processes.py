@@ -6,8 +6,6 @@ deterministic.
 Upstream: pipe(7), signal(7).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from functools import partial
 from inspect import GEN_RUNNING, getgeneratorstate

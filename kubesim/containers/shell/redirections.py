@@ -1,7 +1,5 @@
 """Redirections: `> FILE`, `2>&1`, `< FILE` and here-documents."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.containers.program import ERR, OUT, Program

@@ -1,7 +1,5 @@
 """Static analysis of a script: its last commands, where a server is usually started, and its infinite loops."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import lru_cache
 

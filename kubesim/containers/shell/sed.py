@@ -3,8 +3,6 @@
 Upstream: POSIX, "sed". Left out: `r`, `e` and `l`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Sequence

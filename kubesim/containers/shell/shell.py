@@ -4,8 +4,6 @@ A `Shell` also gives the programs that it starts access to files, variables and 
 programs through `Programs` (`programs.py`).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Generator, Mapping, Sequence
 from copy import copy

@@ -1,7 +1,5 @@
 """The options of a shell, as `set` and the shell's command line give them."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 

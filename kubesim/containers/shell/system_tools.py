@@ -4,8 +4,6 @@ A container sees process 1 and the processes of the session. As on a real node, 
 values; the container's limits are in /sys/fs/cgroup. The output follows busybox.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import partial

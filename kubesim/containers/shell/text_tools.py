@@ -4,8 +4,6 @@ They write output as input arrives, so `tail -f log | grep x` shows each line im
 GNU, depending on the image. Locales are not supported.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Splits a script into words and operators. Quotes stay in the words, and a here-document becomes one quoted word."""
 
-from __future__ import annotations
-
 import re
 
 from kubesim.containers.shell.errors import ScriptError, UnsupportedSyntaxError

@@ -3,8 +3,6 @@
 A tool takes the calling shell and its arguments, and yields effects. A tool that only prints returns a `Result`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Callable, Container, Generator, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Notices for files and programs that are missing here, but that a real container or node may have."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 

@@ -4,8 +4,6 @@ In the busybox image it does not verify TLS certificates. In Alpine it uses `ssl
 Upstream: networking/wget.c of busybox, ssl_client of Alpine. FTP is not supported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 

@@ -3,8 +3,6 @@
 Not supported: time zones, and uncommon formats of `date -d`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Sequence

@@ -5,8 +5,6 @@ time slice that yields `PREEMPT`, and `processes.py` lets the event loop run. Th
 time. After them every slice is followed by a pause that counts as CPU usage and grows as long as the work continues.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager
 from typing import NoReturn

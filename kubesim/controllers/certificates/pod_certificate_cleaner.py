@@ -5,8 +5,6 @@ A kubelet keeps an issued certificate in memory, and replaces a request that is 
 Upstream: pkg/controller/certificates/cleaner/pcrcleaner.go. Left out: upstream checks only every five minutes.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from kubesim.api.errors import NotFoundError

@@ -4,8 +4,6 @@ Pods mount it next to their ServiceAccount token, and use it to verify the API s
 Upstream: pkg/controller/certificates/rootcacertpublisher.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import AlreadyExistsError, ApiError, is_namespace_terminating
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import CONFIG_MAPS, NAMESPACES

@@ -7,8 +7,6 @@ Left out: automatic approval of kubelet CSRs, and deleting a CSR early because i
 Upstream: pkg/controller/certificates/{signer,cleaner}.
 """
 
-from __future__ import annotations
-
 from base64 import b64decode, b64encode
 
 from kubesim.api.errors import ApiError, TransportError

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/certificates/helpers.go, and validAPIServerClientUsages in pkg/controller/certificates/signer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 

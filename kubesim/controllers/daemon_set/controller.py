@@ -8,8 +8,6 @@ Pod, not as a count, and a terminating Pod is not deleted again.
 Upstream: daemon_controller.go and update.go in pkg/controller/daemon.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import partial
 

@@ -3,8 +3,6 @@
 Upstream: constructHistory, snapshot and cleanupHistory in pkg/controller/daemon/update.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Container, Sequence
 
 from kubesim.api.errors import AlreadyExistsError

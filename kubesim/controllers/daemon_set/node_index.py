@@ -5,8 +5,6 @@ Pod. A sync has nothing to do there unless it updates that Pod. So the functions
 nodes and the next few to update, and the remaining nodes are only counted.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import Counter
 from collections.abc import Iterable, Mapping

@@ -8,8 +8,6 @@ NoExecute. So on a failed node, which has the unreachable NoSchedule taint, the 
 Upstream: NodeShouldRunDaemonPod in pkg/controller/daemon, and pkg/controller/daemon/util.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

@@ -4,8 +4,6 @@ Upstream: podsShouldBeOnNode and updateDaemonSetStatus in daemon_controller.go, 
 pkg/controller/daemon.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 

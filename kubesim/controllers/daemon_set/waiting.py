@@ -1,7 +1,5 @@
 """Pure functions that say why a DaemonSet has no Pod on a node, and what it is waiting for."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubesim.api.stored import Stored

@@ -9,8 +9,6 @@ is retried. After a Pod deletion, upstream lists the ReplicaSets on the API serv
 Upstream: pkg/controller/deployment.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kubesim.api.errors import ApiError, is_namespace_terminating

@@ -8,8 +8,6 @@ Left out: timestamps and quantities with very many digits, which raise `UnknownF
 Upstream: k8s.io/apimachinery/pkg/util/dump, and core/v1/types.go in k8s.io/api.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from typing import Any

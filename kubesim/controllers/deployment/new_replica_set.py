@@ -5,8 +5,6 @@ server.
 Upstream: getNewReplicaSet in pkg/controller/deployment/sync.go.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from kubesim.api.errors import AlreadyExistsError, ApiError, TransportError, is_namespace_terminating

@@ -8,8 +8,6 @@ If the Deployment is scaled during a rollout, all its ReplicaSets are scaled pro
 Upstream: rolling.go, sync.go and util/deployment_util.go in pkg/controller/deployment.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

@@ -9,8 +9,6 @@ an unknown field is hashed as JSON instead.
 Upstream: util/deployment_util.go in pkg/controller/deployment, and pkg/util/hash.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 

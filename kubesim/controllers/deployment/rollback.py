@@ -5,8 +5,6 @@ rolls the template out. `kubectl rollout undo` does not use this: it copies the 
 Upstream: pkg/controller/deployment/rollback.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.meta import with_fields
 from kubesim.api.resources import DEPLOYMENTS
 from kubesim.api.stored import Object, Stored

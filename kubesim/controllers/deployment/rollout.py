@@ -10,8 +10,6 @@ upstream orders it by creation time.
 Upstream: sync.go and progress.go in pkg/controller/deployment.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any

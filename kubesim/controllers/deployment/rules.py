@@ -4,8 +4,6 @@ The rules of a rolling update share the values of `Rollout.numbers`: `replicas`,
 `available`, `available_min` and `max_unavailable`. In a decision to scale, they describe the state before the step.
 """
 
-from __future__ import annotations
-
 from kubesim.sim import Effect, Rule
 
 LIMITS = "spec.strategy.rollingUpdate.maxSurge, spec.strategy.rollingUpdate.maxUnavailable"

@@ -6,8 +6,6 @@ NewReplicaSetAvailable at the end. It becomes ProgressDeadlineExceeded after `pr
 Upstream: sync.go, progress.go and util/deployment_util.go in pkg/controller/deployment.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.stored import Object, Stored

@@ -1,7 +1,5 @@
 """Pure functions that say what a Deployment is waiting for when a sync has scaled nothing."""
 
-from __future__ import annotations
-
 from kubesim.api.stored import Stored
 from kubesim.api.views import ReplicaSet
 from kubesim.controllers.blockers import blocker_names

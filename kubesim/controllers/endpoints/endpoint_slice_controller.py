@@ -10,8 +10,6 @@ if a slice to delete is already gone, and words a failure to delete a slice of a
 Upstream: pkg/controller/endpointslice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

@@ -7,8 +7,6 @@ Unlike upstream, it also syncs after its own writes and after any update of the 
 Upstream: pkg/controller/endpointslicemirroring.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.errors import ApiError, NotFoundError, is_namespace_terminating

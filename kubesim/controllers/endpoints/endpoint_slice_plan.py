@@ -6,8 +6,6 @@ all of them, and then into new slices.
 Upstream: reconciler.go in k8s.io/endpointslice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 

@@ -6,8 +6,6 @@ clients, after which all endpoints of the Service have to be compared.
 Upstream: util/endpointslice_tracker.go in k8s.io/endpointslice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

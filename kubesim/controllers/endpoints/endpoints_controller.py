@@ -4,8 +4,6 @@ Kubernetes itself now uses EndpointSlices, but older programs and `kubectl get e
 Upstream: pkg/controller/endpoint/endpoints_controller.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError, is_namespace_terminating

@@ -8,8 +8,6 @@ IPv6 addresses in their canonical form.
 Upstream: pkg/controller/endpoint, and RepackSubsets in pkg/api/v1/endpoints/util.go.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache

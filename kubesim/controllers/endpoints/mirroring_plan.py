@@ -6,8 +6,6 @@ Left out: upstream drops the `generateName` of a slice that it updates.
 Upstream: reconciler.go in pkg/controller/endpointslicemirroring.
 """
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Left out: rewriting IPv6 addresses in their canonical form.
 Upstream: utils.go and util/controller_utils.go in k8s.io/endpointslice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
 

@@ -1,7 +1,5 @@
 """The rules of the EndpointSlice and mirroring controllers, which explain the endpoints of a Service."""
 
-from __future__ import annotations
-
 from kubesim.sim import Effect, Rule
 
 EXTERNAL_NAME = Rule(

@@ -1,7 +1,5 @@
 """Tracks which of a Service's Pods are ready endpoints, and turns that into a decision. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from difflib import SequenceMatcher
 

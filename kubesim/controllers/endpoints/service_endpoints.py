@@ -7,8 +7,6 @@ change that has not been written yet, or for the first sync the creation time of
 Upstream: util/trigger_time_tracker.go in k8s.io/endpointslice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 import msgspec

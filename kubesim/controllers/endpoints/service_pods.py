@@ -7,8 +7,6 @@ syncs after every update of a terminating Pod, even one that cannot change an en
 Upstream: addPod, updatePod and onServiceUpdate in pkg/controller/{endpoint,endpointslice}.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.resources import PODS, SERVICES

@@ -5,8 +5,6 @@ read at the first use after that, and so can be newer.
 Upstream: TopologyCache in k8s.io/endpointslice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubesim.api.services import is_endpoint_ready, uses_topology_annotation

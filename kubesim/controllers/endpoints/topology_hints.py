@@ -9,8 +9,6 @@ Left out: upstream keeps the hints of an unchanged slice while they are acceptab
 Upstream: topologycache in k8s.io/endpointslice.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

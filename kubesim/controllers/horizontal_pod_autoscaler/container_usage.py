@@ -1,7 +1,5 @@
 """Splits a Pod-wide resource metric into its containers, for the HPA's decision. It has no effect on scaling."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 

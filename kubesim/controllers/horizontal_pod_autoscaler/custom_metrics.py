@@ -8,8 +8,6 @@ Upstream: GetMetricReplicas, GetObjectMetricReplicas and GetExternalMetricReplic
 computeStatusForPodsMetric and its siblings in horizontal.go, in pkg/controller/podautoscaler.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Pure functions that turn the result of an HPA's calculation into a decision."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -8,8 +8,6 @@ Upstream: normalizeDesiredReplicas and normalizeDesiredReplicasWithBehaviors in
 pkg/controller/podautoscaler/horizontal.go.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple

@@ -12,8 +12,6 @@ name of an external metric to lower case. Some errors for an invalid selector la
 Upstream: pkg/controller/podautoscaler/metrics/client.go, and k8s.io/metrics.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import msgspec

@@ -4,8 +4,6 @@ The highest replica count wins. If a metric cannot be read, the others can still
 Upstream: computeReplicasForMetrics in pkg/controller/podautoscaler/horizontal.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

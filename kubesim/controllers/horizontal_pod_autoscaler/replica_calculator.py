@@ -9,8 +9,6 @@ Left out: upstream rounds a negative average towards zero, not down.
 Upstream: pkg/controller/podautoscaler/replica_calculator.go.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping, Sequence
 from enum import Enum, auto

@@ -3,8 +3,6 @@
 Each decision is recorded about both the HPA and its scale target, so the texts name them explicitly.
 """
 
-from __future__ import annotations
-
 from kubesim.sim import Effect, Rule
 
 KEEPS = "HorizontalPodAutoscaler {hpa} keeps {target} at {current:#replica}"

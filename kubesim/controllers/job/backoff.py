@@ -5,8 +5,6 @@ time at which the last failed Pod finished.
 Upstream: pkg/controller/job/backoff_utils.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

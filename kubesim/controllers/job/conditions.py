@@ -5,8 +5,6 @@ or Failed once all its Pods have terminated.
 Upstream: ensureJobConditionStatus and newCondition in pkg/controller/job/job_controller.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

@@ -11,8 +11,6 @@ it is suspended; upstream writes a status without it, which the API server can r
 Upstream: pkg/controller/job/job_controller.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from kubesim.api.errors import ApiError, TransportError

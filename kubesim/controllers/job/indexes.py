@@ -7,8 +7,6 @@ Left out: upstream also accepts a sign in the index and failure count annotation
 Upstream: pkg/controller/job/indexed_job_utils.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import groupby
 from typing import Any

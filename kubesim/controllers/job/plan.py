@@ -5,8 +5,6 @@ backoff after a failure.
 Upstream: manageJob in pkg/controller/job/job_controller.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

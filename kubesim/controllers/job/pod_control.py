@@ -6,8 +6,6 @@ Pod's UID, which upstream omits.
 Upstream: deleteActivePods, deleteJobPods and removeTrackingFinalizerFromPods in pkg/controller/job/job_controller.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

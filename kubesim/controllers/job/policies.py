@@ -3,8 +3,6 @@
 Upstream: pod_failure_policy.go and success_policy.go in pkg/controller/job.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

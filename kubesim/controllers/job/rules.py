@@ -1,7 +1,5 @@
 """The rules of the Job controller."""
 
-from __future__ import annotations
-
 from kubesim.controllers.expectations import EXPECTATIONS_BRIEF, EXPECTATIONS_REMEDY, EXPECTATIONS_TEXT
 from kubesim.sim import Effect, Rule
 

@@ -5,8 +5,6 @@ has the finalizer `batch.kubernetes.io/job-tracking` until it has been counted. 
 Upstream: syncJob in pkg/controller/job/job_controller.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from kubesim.api.stored import Object, Stored

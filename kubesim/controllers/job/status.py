@@ -10,8 +10,6 @@ repeat after a crash:
 Upstream: trackJobStatusAndRemoveFinalizers in pkg/controller/job/job_controller.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from kubesim.api.stored import Object, Stored

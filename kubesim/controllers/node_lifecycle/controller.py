@@ -21,8 +21,6 @@ Left out: upstream
 Upstream: pkg/controller/nodelifecycle/node_lifecycle_controller.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 

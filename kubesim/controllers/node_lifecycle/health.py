@@ -8,8 +8,6 @@ timestamp has changed, and measures the time since that change with its own cloc
 Upstream: nodeHealthData and tryUpdateNodeHealth in pkg/controller/nodelifecycle.
 """
 
-from __future__ import annotations
-
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Node

@@ -8,8 +8,6 @@ restore has undone renewals of a failed node, upstream needs a restart to mark i
 Upstream: the NodeControllerLeaseCircuitBreaker parts of tryUpdateNodeHealth in pkg/controller/nodelifecycle.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import ApiError, NotFoundError, TransportError
 from kubesim.api.resources import LEASES
 from kubesim.api.services import NODE_LEASE_NAMESPACE

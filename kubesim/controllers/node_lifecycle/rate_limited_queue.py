@@ -4,8 +4,6 @@ A name that has been processed is not queued again until it is removed, so a nod
 Upstream: pkg/controller/nodelifecycle/scheduler/rate_limited_queue.go.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Awaitable, Callable
 

@@ -1,7 +1,5 @@
 """Records what the node lifecycle controller is waiting for, as decisions about a node and about its Pods."""
 
-from __future__ import annotations
-
 import math
 
 from kubesim.api.stored import Stored

@@ -1,7 +1,5 @@
 """The rules of the node lifecycle controller."""
 
-from __future__ import annotations
-
 from kubesim.sim import Effect, Rule
 
 # -- heartbeats ---------------------------------------------------------------------------------------

@@ -5,8 +5,6 @@ node.kubernetes.io/unreachable. The rate limit prevents a large outage from evic
 Upstream: processTaintBaseEviction and doNoExecuteTaintingPass in pkg/controller/nodelifecycle.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 

@@ -4,8 +4,6 @@ Upstream: SwapNodeControllerTaint and MarkPodsNotReady in pkg/controller/util/no
 pkg/controller.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from kubesim.api.errors import ApiError, NotFoundError, TransportError

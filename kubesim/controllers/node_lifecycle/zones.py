@@ -12,8 +12,6 @@ make the outage worse. So the rate depends on the state of the zone. With the de
 Upstream: ComputeZoneState and handleDisruption in pkg/controller/nodelifecycle.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import Enum
 from typing import NamedTuple

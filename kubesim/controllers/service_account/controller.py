@@ -3,8 +3,6 @@
 Upstream: pkg/controller/serviceaccount.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import AlreadyExistsError, ApiError, is_namespace_terminating
 from kubesim.api.resources import NAMESPACES, SERVICE_ACCOUNTS
 from kubesim.api.stored import Object, Stored

@@ -8,8 +8,6 @@ Left out: the last-used label, and the cleaner of unused legacy tokens.
 Upstream: TokensController in pkg/controller/serviceaccount.
 """
 
-from __future__ import annotations
-
 from base64 import b64encode
 from contextlib import suppress
 

@@ -6,8 +6,6 @@ the PVCs. With `whenScaled: Delete`, a Pod that is removed by a scale-down owns 
 Upstream: stateful_pod_control.go and stateful_set_utils.go in pkg/controller/statefulset.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import AlreadyExistsError, ApiError, TransportError
 from kubesim.api.meta import owner_reference, with_fields
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS

@@ -7,8 +7,6 @@ not wait for its cache to contain a revision that it has written, and keeps a re
 Upstream: stateful_set.go and stateful_set_control.go in pkg/controller/statefulset.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import partial
 from typing import NamedTuple

@@ -4,8 +4,6 @@ An ordinal is *settled* if its Pod is available and needs no repair. A sync has 
 is outdated or surplus, so settled Pods are only counted. An ordinal is unsettled again when its Pod or PVC changes.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Iterator, Sequence
 from heapq import merge

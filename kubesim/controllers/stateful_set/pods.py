@@ -5,8 +5,6 @@ The Pod with ordinal 0 of the StatefulSet `db` is named `db-0`, and its PVC from
 Upstream: pkg/controller/statefulset/stateful_set_utils.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.meta import owner_reference, with_fields
 from kubesim.api.services import CONTROLLER_REVISION_HASH
 from kubesim.api.stored import Object, Stored

@@ -6,8 +6,6 @@ with OrderedReady, a sync takes an update step only if all replicas are availabl
 Upstream: updateStatefulSetAfterInvariantEstablished in pkg/controller/statefulset/stateful_set_control.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import filterfalse, islice
 from typing import NamedTuple

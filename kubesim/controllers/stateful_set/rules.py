@@ -3,8 +3,6 @@
 A decision to delete a Pod is recorded about both the StatefulSet and the Pod, so its text names them explicitly.
 """
 
-from __future__ import annotations
-
 from kubesim.sim import Effect, Rule
 
 SELECTED = "StatefulSet {owner} selected Pod {pod} for deletion, because "

@@ -14,8 +14,6 @@ A failed attachment blocks other nodes like a successful one.
 Upstream: pkg/controller/volume/attachdetach.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
 

@@ -7,8 +7,6 @@ Upstream: pkg/controller/volume/attachdetach/{reconciler,cache}, and getAttachme
 pkg/volume/csi/csi_attacher.go.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping, Sequence
 

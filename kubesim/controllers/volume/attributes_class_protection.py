@@ -5,8 +5,6 @@ that its volume is being modified to. A PV uses the class in its spec.
 Upstream: pkg/controller/volume/vacprotection.
 """
 
-from __future__ import annotations
-
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, VOLUME_ATTRIBUTES_CLASSES
 from kubesim.api.stored import Stored
 from kubesim.api.views import PersistentVolume, PersistentVolumeClaim

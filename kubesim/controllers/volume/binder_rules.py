@@ -1,7 +1,5 @@
 """The rules of the PersistentVolume controller, and the reasons why no PV matches a PVC."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from kubesim.api.meta import field

@@ -5,8 +5,6 @@ existing PVC of that name that the Pod does not own is not used.
 Upstream: pkg/controller/volume/ephemeral.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.errors import ApiError, TransportError

@@ -7,8 +7,6 @@ Left out: in-tree volume plugins.
 Upstream: pkg/controller/volume/expand.
 """
 
-from __future__ import annotations
-
 from kubesim.api.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from kubesim.api.stored import Stored
 from kubesim.api.views import PersistentVolume, PersistentVolumeClaim

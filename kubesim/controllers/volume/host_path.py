@@ -6,8 +6,6 @@ system on all nodes at the parent of these directories, so that the data follows
 Upstream: minikube's deploy/addons/{storageclass,storage-provisioner} and pkg/storage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from kubesim.api.meta import field

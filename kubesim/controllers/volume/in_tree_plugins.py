@@ -4,8 +4,6 @@ CSI drivers have replaced the plugins of cloud providers. Only hostPath and NFS 
 Upstream: pkg/volume/plugins.go, pkg/volume/hostpath and k8s.io/csi-translation-lib.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubesim.api.stored import Stored

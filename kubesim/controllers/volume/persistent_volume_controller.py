@@ -11,8 +11,6 @@ pre-bound to a PVC is always preferred, even to one with fewer access modes.
 Upstream: pkg/controller/volume/persistentvolume/pv_controller.go.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import cached_property
 from typing import Any

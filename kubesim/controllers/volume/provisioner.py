@@ -10,8 +10,6 @@ Left out: leader election, capacity tracking, cloning and snapshots, a threshold
 finalizer when the reclaim policy returns to Delete.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any

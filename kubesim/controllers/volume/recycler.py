@@ -4,8 +4,6 @@ Left out: copying the Pod's Events to the volume. A deleted Pod is replaced with
 Upstream: recycleVolumeOperation in pkg/controller/volume/persistentvolume, and pkg/volume/util/recyclerclient.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from kubesim.api.errors import ApiError, NotFoundError

@@ -1,7 +1,5 @@
 """Locates the credentials in connection strings: URLs, JDBC URLs, Go's DSNs and lists of `key=value`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The example values. They are numbered in the order of their use, so they reveal nothing about the real ones."""
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """Locates the credentials in a mounted file. Its names count as those of variables, and a value can fill its line."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Locates the values that a text has by its origin, its name or its form."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Locates the strings of each SQL `INSERT` that has a column list, and names them after their columns."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 Names, labels, images, ports, mount paths and sizes are in other fields, so they never change.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64decode, b64encode

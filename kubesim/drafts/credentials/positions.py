@@ -1,7 +1,5 @@
 """Locates the positions of credentials, users and databases in commands and in the text of files."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

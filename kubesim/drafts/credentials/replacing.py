@@ -1,7 +1,5 @@
 """Collects an application's credentials, and replaces each of them wherever it is used."""
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64encode

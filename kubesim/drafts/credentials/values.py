@@ -1,7 +1,5 @@
 """Decides from its name and its form whether a value is a credential, or a setting that reveals nothing."""
 
-from __future__ import annotations
-
 import re
 from enum import Enum, auto
 from typing import NamedTuple

@@ -6,8 +6,6 @@ certificate, whose common name is the user.
 Upstream: server/etcdserver/apply/apply_auth.go, server/auth/simple_token.go.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 from collections.abc import Callable

@@ -5,8 +5,6 @@ In a simulated multi-member cluster, NOSPACE is the `fill` fault, and disarming 
 Upstream: server/etcdserver/api/v3alarm.
 """
 
-from __future__ import annotations
-
 from kubesim.etcd.cluster import Cluster
 from kubesim.etcd.errors import NoSpaceError
 from kubesim.etcd.grpc.errors import CORRUPT

@@ -3,8 +3,6 @@
 Upstream: server/etcdserver/api/v3rpc/auth.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

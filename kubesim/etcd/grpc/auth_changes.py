@@ -3,8 +3,6 @@
 Upstream: server/auth/store.go.
 """
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from kubesim.etcd.auth import ROOT, AuthState, Permission, User, range_upper_bound

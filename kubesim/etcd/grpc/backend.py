@@ -9,8 +9,6 @@ keys that were compacted or restored from a snapshot, the sub revision is unknow
 Upstream: server/storage/mvcc/{revision,hash}.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from struct import Struct
 

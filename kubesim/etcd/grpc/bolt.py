@@ -9,8 +9,6 @@ A bucket is a tree whose root is a value in the tree of buckets. A small bucket 
 Upstream: go.etcd.io/bbolt, page.go, bucket.go, db.go.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterable, Iterator
 from struct import Struct

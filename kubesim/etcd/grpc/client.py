@@ -3,8 +3,6 @@
 Upstream: client/v3.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Callable, Iterator

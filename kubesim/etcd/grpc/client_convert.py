@@ -1,7 +1,5 @@
 """The client's conversions: requests to protobuf, and responses from protobuf. `convert.py` has the reverse."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.etcd.grpc.convert import COMPARE_RESULTS, COMPARE_TARGETS, EVENT_TYPES, OPERANDS, SORT_ORDERS, SORT_TARGETS

@@ -7,8 +7,6 @@ lease expires and its key is deleted.
 Upstream: client/v3/concurrency/{mutex,election,key}.go, server/etcdserver/api/v3lock and v3election.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The server's conversions between protobuf messages and the store's types (`kubesim.etcd.messages`)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any
 

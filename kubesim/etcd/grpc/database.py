@@ -6,8 +6,6 @@ reverse. Left out: users and roles, because a real etcd cannot verify our passwo
 Upstream: etcdutl/snapshot/v3_snapshot.go, server/storage/schema.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from hashlib import sha256
 from pathlib import Path

@@ -5,8 +5,6 @@ Each constant is an exception class: `raise NOT_LEADER`.
 Upstream: api/v3rpc/rpctypes/error.go.
 """
 
-from __future__ import annotations
-
 from kubesim.etcd.errors import EtcdError
 
 UNKNOWN = 2

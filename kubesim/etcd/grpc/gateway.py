@@ -6,8 +6,6 @@ are rejected, so that a web page cannot write to this etcd through the user's br
 Upstream: api/etcdserverpb/gw, server/etcdserver/api/etcdhttp.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import AsyncIterator, Callable, Mapping

@@ -7,8 +7,6 @@ The server enforces no deadlines and sends no pings, because both would use the 
 client's. A client resets the stream itself when its deadline expires.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping

@@ -3,8 +3,6 @@
 Upstream: server/etcdserver/api/v3rpc/key.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

@@ -3,8 +3,6 @@
 Upstream: server/etcdserver/api/v3rpc/lease.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from typing import Any
 

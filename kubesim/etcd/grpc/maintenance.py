@@ -5,8 +5,6 @@ Left out: downgrades, and the hash of the whole database, which etcdctl never re
 Upstream: server/etcdserver/api/v3rpc/maintenance.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from hashlib import sha256

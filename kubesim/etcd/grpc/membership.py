@@ -3,8 +3,6 @@
 Upstream: server/etcdserver/api/v3rpc/member.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.etcd.grpc.errors import FIXED_MEMBERS, LAST_MEMBER, MEMBER_NOT_FOUND, MEMBER_NOT_LEARNER

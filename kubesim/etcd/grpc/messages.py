@@ -3,8 +3,6 @@
 All messages share one protobuf package here, because only the packages of services appear on the wire.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory

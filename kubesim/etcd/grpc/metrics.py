@@ -5,8 +5,6 @@ Left out: histograms, pending and failed proposals, and the metrics of watches, 
 Upstream: etcd.io/docs, "Metrics".
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from typing import Any

@@ -3,8 +3,6 @@
 Upstream: server/etcdmain.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import logging

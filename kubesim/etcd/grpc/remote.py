@@ -8,8 +8,6 @@ The client uses one member until it fails. A read is then retried on the next me
 applied, so its caller gets the error.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Coroutine, Sequence

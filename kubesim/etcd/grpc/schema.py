@@ -9,8 +9,6 @@ StoredLease is leasepb.Lease, the form of a lease in the database.
 Upstream: api/{etcdserverpb/rpc,mvccpb/kv,authpb/auth}.proto, server/etcdserver/api/v3{lock,election}.
 """
 
-from __future__ import annotations
-
 ENUMS = """
 Event.EventType                   PUT DELETE
 Permission.Type                   READ WRITE READWRITE

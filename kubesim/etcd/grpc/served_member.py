@@ -6,8 +6,6 @@ appear in etcd tutorials.
 Upstream: server/etcdserver/api/membership/{member,cluster}.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from hashlib import sha1
 from typing import Any, NamedTuple

@@ -9,8 +9,6 @@ retry a write after an error response.
 Upstream: server/embed/serve.go, which multiplexes them in the same way.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Awaitable, Callable

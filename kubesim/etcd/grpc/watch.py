@@ -6,8 +6,6 @@ unsynced and later catches up from the history.
 Upstream: server/etcdserver/api/v3rpc/watch.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import suppress

@@ -10,8 +10,6 @@ only after that.
 Paper: 6; thesis: 4.1 (single changes), 4.2.1 (learners), 4.3 (joint consensus). Upstream: confchange/.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import StrEnum
 

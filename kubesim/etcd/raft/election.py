@@ -11,8 +11,6 @@ timeout ignores vote requests, except during a leadership transfer.
 Paper: 5.1 (terms), 5.2, 5.4.1; thesis: 4.2.3 (lease), 9.6 (pre-vote). Upstream: raft.go, Step, hup, campaign.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -10,8 +10,6 @@ An accepted proposal can still be lost if the leader fails. It has taken effect 
 Upstream: ErrProposalDropped in raft.go.
 """
 
-from __future__ import annotations
-
 
 class RaftError(Exception):
     """Raft rejected a request. No log has changed."""

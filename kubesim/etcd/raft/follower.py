@@ -3,8 +3,6 @@
 Paper: 5.3, 7, figures 2 and 13. Upstream: raft.go, stepFollower, handleAppendEntries, handleSnapshot.
 """
 
-from __future__ import annotations
-
 from kubesim.etcd.raft import rules
 from kubesim.etcd.raft.election import campaign
 from kubesim.etcd.raft.messages import NONE, Message, MessageType, Snapshot

@@ -4,8 +4,6 @@ Paper: 5.3, 6, 8; thesis: 3.10 (leadership transfer), 6.2 (loss of quorum), 6.4 
 and tickHeartbeat.
 """
 
-from __future__ import annotations
-
 from kubesim.etcd.raft import replication, rules
 from kubesim.etcd.raft.confchange import ConfChange, next_conf_state
 from kubesim.etcd.raft.errors import ConfChangeError, NotVoterError, ProposalDroppedError, RaftError

@@ -13,8 +13,6 @@ So a follower needs to check only the entry just before the new ones.
 Paper: 5.3 (replication), 7 (compaction). Upstream: log.go, log_unstable.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.etcd.raft.messages import Entry, Snapshot

@@ -14,8 +14,6 @@ object. It must not refer back to its entry, because these structs are hidden fr
 Paper: figures 2 and 13. Upstream: raftpb/raft.proto.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 import msgspec

@@ -7,8 +7,6 @@
 Paper: `nextIndex[]` and `matchIndex[]` in figure 2; thesis: 10.2.1 (pipelining). Upstream: tracker/.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from enum import StrEnum
 

@@ -10,8 +10,6 @@ immediately. Late ticks can only delay an election, because Raft's safety does n
 Real etcd members always send heartbeats. The term comes from CockroachDB, which quiesces idle Raft groups.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubesim.etcd.raft.messages import NONE

@@ -7,8 +7,6 @@ each (joint consensus).
 Paper: 5.2 (votes), 5.3 and 5.4.2 (commitment), 6 (joint consensus). Upstream: quorum/.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from enum import StrEnum
 

@@ -21,8 +21,6 @@ Paper: figure 2, "Rules for Servers", and 6; thesis: 4.2.2 (removing the leader)
 applyConfChange in raft.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 from kubesim.etcd.raft import election, follower, leader

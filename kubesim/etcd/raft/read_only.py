@@ -7,8 +7,6 @@ once it has applied the log up to the recorded index. One heartbeat confirms all
 Thesis: 6.4. Upstream: read_only.go.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 

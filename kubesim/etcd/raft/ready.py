@@ -13,8 +13,6 @@ leader has counted toward a quorum. Steps 1 and 2 may overlap, and incoming mess
 Paper: figure 2 ("updated on stable storage before responding to RPCs"); thesis: 10.2.1. Upstream: rawnode.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

@@ -7,8 +7,6 @@ earlier term can still be overwritten even if a quorum has it (paper, figure 8).
 Paper: 5.3, 5.4.2. Upstream: raft.go, maybeSendAppend, maybeCommit and the handling of MsgAppResp.
 """
 
-from __future__ import annotations
-
 from kubesim.etcd.raft.messages import Message, MessageType
 from kubesim.etcd.raft.progress import Progress, ProgressState
 from kubesim.etcd.raft.quorum import committed_index

@@ -1,7 +1,5 @@
 """The rules of elections: why a member changed its role (topic `raft`), and how it voted (topic `raft.vote`)."""
 
-from __future__ import annotations
-
 from kubesim.sim.rules import Effect, Rule
 
 RESTORE_QUORUM = (

@@ -14,8 +14,6 @@ outgoing messages to `messages` and `messages_after_append`.
 Paper: 5.1, figure 4. Upstream: raft.go, the struct raft and its become* functions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from enum import StrEnum
 

@@ -1,7 +1,5 @@
 """Converts the results of a lab into a grade: each stage is a goal that is worth one point."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.grading.attempts import Grade

@@ -1,7 +1,5 @@
 """Grades the labs of a class in parallel."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple

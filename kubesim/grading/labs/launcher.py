@@ -3,8 +3,6 @@
 This module imports little, so that a worker can load kubesim while the command that has started it does the same.
 """
 
-from __future__ import annotations
-
 import os
 import site
 import subprocess

@@ -3,8 +3,6 @@
 No limit is on elapsed time, so neither a busy nor a suspended machine changes a verdict.
 """
 
-from __future__ import annotations
-
 import atexit
 import faulthandler
 import threading

@@ -1,7 +1,5 @@
 """Checks a submission in a worker process, and turns the worker's reports or its sudden end into verdicts."""
 
-from __future__ import annotations
-
 import re
 import signal
 import threading

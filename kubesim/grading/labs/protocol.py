@@ -1,7 +1,5 @@
 """The request that a worker receives, and the reports that it sends, one JSON line each."""
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.grading.labs.limits import Limits

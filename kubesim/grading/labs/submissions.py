@@ -1,7 +1,5 @@
 """Finds each student's solution to a lab, and copies it with a kubesim-lab.yaml that cannot affect the checks."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 import shlex

@@ -3,8 +3,6 @@
 It reports each stage as soon as it is checked, so the earlier results survive if the student's code ends the process.
 """
 
-from __future__ import annotations
-
 import faulthandler
 import os
 import shutil

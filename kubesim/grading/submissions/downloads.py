@@ -5,8 +5,6 @@ A replay runs in a separate process, so that a file that hangs or crashes it cos
     python -m kubesim.grading.submissions.downloads DOWNLOAD EXERCISE_FILE
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

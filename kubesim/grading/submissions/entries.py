@@ -3,8 +3,6 @@
 Nothing is extracted here, and no name in the tree can lead out of a directory: a name is one part of a path.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import stat

@@ -1,7 +1,5 @@
 """Assigns the files of one student to the exercises that are graded."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import PurePosixPath
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A submission may offer several solutions, such as two browser downloads, or a sc
 new cluster until one solves the exercise, and the best result counts.
 """
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Handles manifests as students save them: exported from their cluster, or next to a backup."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 

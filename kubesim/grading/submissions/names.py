@@ -1,7 +1,5 @@
 """What file names say: the student, as learning platforms encode it, and the exercise."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Decides which exercise a browser download is for. A teacher's exercise can have the name of a built-in one."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Decides what to run of the files that a student has submitted for one exercise. It reads and writes nothing."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Iterable, Mapping, Sequence

@@ -4,8 +4,6 @@ A student is a directory, an archive, a browser download, or the files that a le
 Directories and archives around the class are skipped, and so is a directory for each exercise around the students.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path, PurePosixPath

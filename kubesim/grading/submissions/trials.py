@@ -4,8 +4,6 @@ Such a file counts for at most one exercise, and only if it misses no goal, beca
 A copy of the teacher's manifest can even solve one by chance, so it counts only if the student's edits are needed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from threading import Lock
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The table that leads a lesson's comparison: each expectation, and when each side met it."""
 
-from __future__ import annotations
-
 from typing import Final, Literal
 
 import msgspec

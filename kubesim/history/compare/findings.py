@@ -5,8 +5,6 @@ counts or order); `missing` (only in A) and `extra` (only in B). A known reason 
 changes the verdict.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from typing import Literal

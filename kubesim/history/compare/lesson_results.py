@@ -1,7 +1,5 @@
 """The result of comparing one lesson on a real and a simulated cluster, and the verdict on several lessons."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import Literal

@@ -4,8 +4,6 @@ Generated names differ between runs, so an object is identified by owner, templa
 the first ReplicaSet of web. Replicas are paired by their histories: identical ones first, then the most similar.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Iterator
 

@@ -8,8 +8,6 @@ The scheduler breaks ties randomly, so placement is compared by shape: three Pod
 Nodes with the same allocatable resources and labels are interchangeable.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

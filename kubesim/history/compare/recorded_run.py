@@ -7,8 +7,6 @@ A comparison also covers PersistentVolumeClaims, volumes, Pod conditions and con
 out, because recordings of a real control plane with hollow nodes say nothing about containers.
 """
 
-from __future__ import annotations
-
 import glob
 import gzip
 import zlib

@@ -5,8 +5,6 @@ every run of B: something always happens on one side and never on the other, or 
 apart than the tolerance. Differences in only some pairs are reported as varying.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from functools import cached_property

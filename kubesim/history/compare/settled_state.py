@@ -3,8 +3,6 @@
 A workload whose containers restart never settles, so its readiness is left out. The lesson's expectations cover it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

@@ -10,8 +10,6 @@ failure is measured from the last renewal of its Lease. A success after retries 
 the number of failures, and thus the back-off, is random. Polling loops get one extra period (`period_of`).
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterable, Iterator
 from itertools import chain

@@ -8,8 +8,6 @@ relevant one. `EXPLAINS` and `FOLLOWS` list which facts explain which.
 they arrive, and `why.past.History` looks them up on demand, so the narration and `kubesim why` report the same causes.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import OrderedDict
 from collections.abc import Iterator, Sequence

@@ -5,8 +5,6 @@ time and causes. A `Line` is one or more similar events as they are displayed an
 never sentences, so every sentence can be reworded. Kubernetes' own Event objects become REPORTED facts.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum, auto
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Formats virtual times for the narration and other output."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Describes the faults that delay one watch of a component, or its writes, by an exact time."""
 
-from __future__ import annotations
-
 from kubesim.api.resources import find_resource
 from kubesim.history.narration.events import Line, What
 from kubesim.history.narration.words import plural_of

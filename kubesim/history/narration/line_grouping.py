@@ -4,8 +4,6 @@ Events wait in a queue. A new event joins an earlier group of the same shape, un
 cause, of another change to the same object, or of a verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.history.narration.events import COUNTS, Event, Line

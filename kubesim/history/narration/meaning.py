@@ -4,8 +4,6 @@ A Kubernetes Event is narrated only if it adds to what the change of its object 
 termination only in the Pod status, so the cause of a Pod's failure is read from there.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from types import MappingProxyType

@@ -7,8 +7,6 @@ It also predicts when a node without heartbeats will be marked Ready=Unknown. Th
 starts counting at the run that saw the last heartbeat, and marks the node at the first run after the grace period.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import islice
 from typing import Any

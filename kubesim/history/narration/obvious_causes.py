@@ -1,7 +1,5 @@
 """Decides whether the cause of a line adds information. The printed narration omits one that does not."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubesim.history.narration.events import Event, FactPattern, Line, What, Why, reason

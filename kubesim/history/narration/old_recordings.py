@@ -1,7 +1,5 @@
 """Completes the narration of recordings from older releases and from real clusters."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter

@@ -3,8 +3,6 @@
 The steps of a start, a rollout or scaling are routine. `kubesim why` and the tab "History" both show this selection.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

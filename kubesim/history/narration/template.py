@@ -10,8 +10,6 @@
 [is|are|was|were]    singular and plural in both tenses
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from typing import Any

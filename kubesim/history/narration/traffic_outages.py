@@ -4,8 +4,6 @@ A client reports a recovery after a few seconds without a failure, so it reports
 recording keeps all those lines. A reader gets the first failure and the last recovery, each at its own time.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import deque

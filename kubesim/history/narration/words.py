@@ -4,8 +4,6 @@ A line has an actor, a sentence (subject, predicate and details) and a cause. Th
 functions that combine their entries. `template.py` explains the markup.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Sequence
 from functools import partial

@@ -4,8 +4,6 @@ A recording also contains each rule that it uses, before that rule's first decis
 has been reworded or removed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

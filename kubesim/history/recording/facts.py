@@ -4,8 +4,6 @@ The narrator and the ordered outcome of a recording both use them, so what a stu
 a real cluster. The rules match those of the tool that recorded the real control planes.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.conditions import condition, is_ready

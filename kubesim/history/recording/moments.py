@@ -8,8 +8,6 @@ Recordings of real clusters have no revisions, writers or causes (docs/reference
 numbered in order. Heartbeats are recorded as gaps; reading a gap yields the Lease renewals at both ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from operator import attrgetter
 from typing import Any

@@ -3,8 +3,6 @@
 Older recordings and those of real clusters have no such rows. Only for them, outages are derived from the faults.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import product
 from typing import Any

@@ -9,8 +9,6 @@ compared: `web-7887448d46-9b5gw` becomes `web-<rs1>-<p1>`. UIDs, addresses and t
 `<ip>` and `<time>`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable

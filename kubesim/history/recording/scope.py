@@ -1,7 +1,5 @@
 """Which kinds and namespaces a recording covers, so that an object that was left out is not reported as missing."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from operator import itemgetter
 

@@ -7,8 +7,6 @@ This module also groups scheduling attempts by Pod. The result for one Pod is pl
 scheduling gates), `scheduler` (its schedulerName) and `attempts`, each with its number, time `t`, result and scores.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Protocol

@@ -1,7 +1,5 @@
 """Estimates when the objects of a cluster were exported. The result does not depend on when they are imported."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubesim.api.stored import Object

@@ -5,8 +5,6 @@ that the real one refuses. A container that exited or was unready gets a behavio
 waiting state. Both are annotations of that Pod only, so its replacement starts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import NamedTuple

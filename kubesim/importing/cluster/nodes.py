@@ -1,7 +1,5 @@
 """What a copy keeps of a Node: its capacity, labels, taints and images, and the state that keeps Pods away from it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -4,8 +4,6 @@ A live cluster is only read: each imported kind is listed once. Secrets are neve
 from the objects that refer to them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path

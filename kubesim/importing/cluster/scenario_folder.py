@@ -1,7 +1,5 @@
 """Writes an imported cluster as a directory with scenario.yaml and manifests. The output is deterministic."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

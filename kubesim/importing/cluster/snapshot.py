@@ -6,8 +6,6 @@ on it with `dryRun` on every write, so nothing changes. The result is a recordin
 decision of each topic.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 from io import BytesIO
 from pathlib import Path

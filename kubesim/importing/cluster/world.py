@@ -3,8 +3,6 @@
 Secrets become placeholders with the keys that Pods refer to. Their values are empty, unless an image requires one.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """The error for an invalid Compose file."""
 
-from __future__ import annotations
-
 INVALID = "this value is invalid; `kubesim compose convert` prints it, with the reason"
 
 

@@ -12,8 +12,6 @@ The text may itself contain variables.
 Upstream: compose-spec/compose-go, template/template.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Lists the values that a project takes from outside its Compose files: from the shell, `.env` and `env_file`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Loads a Compose project: merges its files, resolves `extends` and `include`, and applies profiles."""
 
-from __future__ import annotations
-
 import os
 import posixpath
 import re

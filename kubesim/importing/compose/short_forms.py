@@ -9,8 +9,6 @@ Unlike in Compose, a duration needs a digit before its decimal point, and a comm
 Upstream: compose-spec/compose-go, transform/ and format/volume.go.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Mapping

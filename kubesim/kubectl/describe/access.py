@@ -1,7 +1,5 @@
 """Describes ServiceAccounts, Roles, their bindings, and CertificateSigningRequests."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections.abc import Iterable
 from itertools import product

@@ -1,7 +1,5 @@
 """Describes Namespaces, quotas, LimitRanges, ConfigMaps, Secrets, PriorityClasses, and kinds without a describer."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 

@@ -6,8 +6,6 @@ tab, and underlines that are longer than their heading, match the real kubectl a
 Upstream: k8s.io/kubectl/pkg/describe.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import UTC, datetime, tzinfo
 from email.utils import format_datetime

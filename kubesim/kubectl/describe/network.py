@@ -1,7 +1,5 @@
 """Describes Services and their endpoints, Ingresses, NetworkPolicies and addresses."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from kubesim.api.services import is_endpoint_ready

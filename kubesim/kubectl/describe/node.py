@@ -1,7 +1,5 @@
 """Describes a node, and the resources that its Pods request."""
 
-from __future__ import annotations
-
 from functools import reduce
 
 from kubesim.api.quantity import format_amount, milli, value

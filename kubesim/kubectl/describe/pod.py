@@ -1,7 +1,5 @@
 """Describes Pods and Pod templates."""
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 from kubesim.api.quantity import milli, value

@@ -1,7 +1,5 @@
 """Describes Pod volumes, PersistentVolumes, PersistentVolumeClaims and StorageClasses."""
 
-from __future__ import annotations
-
 import re
 
 from kubesim.api.quantity import milli

@@ -6,8 +6,6 @@ With `TYPE,TYPE NAME`, a missing object leads to a prefix search in the first ty
 Upstream: k8s.io/kubectl/pkg/cmd/describe.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Describes workloads, HorizontalPodAutoscalers and PodDisruptionBudgets."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from kubesim.api.durations import since

@@ -1,7 +1,5 @@
 """The interpreter of the student's shell. In a terminal, an error in kubesim fails only the command that caused it."""
 
-from __future__ import annotations
-
 from kubesim.api.regexp.searcher import TooComplexError
 from kubesim.containers.program import ERR, Interrupted, Program, Write
 from kubesim.containers.shell import Interpreter

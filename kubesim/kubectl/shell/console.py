@@ -5,8 +5,6 @@ generator represents it in the pipeline. The generator forwards the task's outpu
 itself terminated: by ^C, by `kill`, or because `head` has read enough.
 """
 
-from __future__ import annotations
-
 import asyncio
 import posixpath
 import shlex

@@ -1,7 +1,5 @@
 """`help` in the student's shell: a few commands to try. They work in this order, and need no existing object."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from kubesim.containers.program import OUT, Program, Write

@@ -3,8 +3,6 @@
 No port of the real machine is opened or called. Left out: TLS through such a port.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

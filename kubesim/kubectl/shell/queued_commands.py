@@ -4,8 +4,6 @@ Lines that are pasted together are echoed at once, between the output of earlier
 its prompt instead. The editor's Apply does not wait: it runs beside a command such as `kubectl get --watch`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Awaitable, Callable

@@ -3,8 +3,6 @@
 It does not use the operating system, so it behaves the same in `kubesim shell`, in the browser version and in tests.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from base64 import b64decode, b64encode

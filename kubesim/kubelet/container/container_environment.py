@@ -7,8 +7,6 @@ Pods cost nothing.
 Upstream: `makeEnvironmentVariables` and `makeMounts` in pkg/kubelet/kubelet_pods.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping
 from zlib import crc32

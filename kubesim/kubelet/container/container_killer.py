@@ -7,8 +7,6 @@ Upstream: `killContainer` in pkg/kubelet/kuberuntime/kuberuntime_container.go, a
 package.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

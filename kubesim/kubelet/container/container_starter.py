@@ -6,8 +6,6 @@ that cannot start in RunContainerError. Messages show only the description of a 
 Upstream: `startContainer`, `doBackOff` and `verifyRunAsNonRoot` in pkg/kubelet/kuberuntime.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 Upstream: pkg/fieldpath and pkg/api/v1/resource/helpers.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -5,8 +5,6 @@ The file has lines of the form `KEY='value'`, and a value may span several lines
 Upstream: KEP-3721 and pkg/kubelet/util/env.
 """
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Mapping

@@ -7,8 +7,6 @@ if the connection does: any response counts as success.
 Upstream: pkg/kubelet/lifecycle/handlers.go. Left out: redirects, and the LifecycleHTTPFallback event.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ The copy lacks the cause of such an error, such as the real registry or a missin
 counterpart; `kubesim.importing.cluster.failing_pods` writes the annotation.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.views import Container as ContainerSpec

@@ -4,8 +4,6 @@ Upstream: `GeneratePodHostNameAndDomain` in pkg/kubelet/kubelet_pods.go, and `Ge
 Left out: the DNSConfigForming event about omitted nameservers and search domains.
 """
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 from kubesim.runtime.cri import Resolver
 

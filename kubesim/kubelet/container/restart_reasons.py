@@ -3,8 +3,6 @@
 Upstream reports only the exit code and the reason, in the container's `lastState`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.quantity import BINARY_SI, format_quantity

@@ -7,8 +7,6 @@ computes the variables on demand.
 Upstream: pkg/kubelet/envvars/envvars.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubesim.api.stored import Object

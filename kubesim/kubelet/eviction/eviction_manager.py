@@ -11,8 +11,6 @@ Upstream: pkg/kubelet/eviction/eviction_manager.go and helpers.go. Left out: swa
 memcg notifications (disabled by default), per-Pod PID limits, and the annotations of the event Evicted.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any

@@ -3,8 +3,6 @@
 Upstream: pkg/kubelet/eviction.
 """
 
-from __future__ import annotations
-
 from kubesim.sim import Effect, Rule
 
 EVICTED_BECAUSE = (

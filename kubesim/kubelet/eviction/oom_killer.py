@@ -6,8 +6,6 @@ has set. The simulation predicts memory usage a few seconds ahead, and only whil
 Upstream: pkg/kubelet/oom, and the kernel's mm/oom_kill.c.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 

@@ -8,8 +8,6 @@ Upstream: pkg/kubelet/stats, and `podMemoryUsage`, `podDiskUsage` and the rank f
 pkg/kubelet/eviction/helpers.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ This is an optimization without an upstream equivalent: while all peaks fit, the
 evaluated when a container starts or grows, so a new image counts from the next start of a container.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.kubelet.eviction.thresholds import (

@@ -8,8 +8,6 @@ threshold stays met until that additional amount is available.
 Upstream: pkg/kubelet/eviction/helpers.go, api/types.go, and `synchronize` in eviction_manager.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple

@@ -9,8 +9,6 @@ Upstream: pkg/kubelet/images/image_gc_manager.go. Left out: imageMaximumGCAge. T
 of a container here; upstream, it is the last run that found a container with that image.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 

@@ -9,8 +9,6 @@ Upstream: pkg/kubelet/images/image_manager.go. Left out: `registryPullQPS`, the 
 and the reuse of an image after the password in its pull Secret has changed.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

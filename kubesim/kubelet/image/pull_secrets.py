@@ -7,8 +7,6 @@ Upstream: pkg/credentialprovider, and `getPullSecretsForPod` in pkg/kubelet/kube
 provider plugins.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import re

@@ -5,8 +5,6 @@ certificates that these name, and container logs. Of the files that users change
 manifests.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import partial

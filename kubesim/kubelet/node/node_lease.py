@@ -11,8 +11,6 @@ here a kubelet draws it once, so that idle time can be skipped. If the Lease can
 for the next heartbeat; here the backoff continues.
 """
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 

@@ -4,8 +4,6 @@ Upstream: pkg/kubelet/nodestatus/setters.go, and `initialNode` in pkg/kubelet/ku
 that other clients add, only extended resources become allocatable; upstream also copies others, such as huge pages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -11,8 +11,6 @@ not updated.
 Upstream: pkg/kubelet/nodeshutdown. Left out: cancelling a shutdown.
 """
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect_left
 from collections.abc import Sequence

@@ -11,8 +11,6 @@ Upstream: pkg/kubelet/kubelet_node_status.go. It reverts any edit of its status 
 of other fields than the `watched_fields` and a condition's status are reverted by the next report.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from random import Random

@@ -3,8 +3,6 @@
 Upstream keeps these fields in `worker`, in pkg/kubelet/prober/worker.go.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.views import Probe

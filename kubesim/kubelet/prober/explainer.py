@@ -3,8 +3,6 @@
 Upstream has no counterpart. The rules are in `probe_rules.py`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.node_records import CONTAINER_PROBED, REPEATED_PROBES

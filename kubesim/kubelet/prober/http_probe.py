@@ -5,8 +5,6 @@ A redirect to another host is not followed. The probe passes, with a warning.
 Upstream: pkg/probe/http.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import NamedTuple, Protocol
 from urllib.parse import urljoin, urlsplit

@@ -3,8 +3,6 @@
 Upstream: pkg/probe.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.durations import go_duration

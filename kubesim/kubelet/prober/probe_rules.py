@@ -3,8 +3,6 @@
 Upstream: pkg/kubelet/prober/worker.go.
 """
 
-from __future__ import annotations
-
 from kubesim.sim import Effect, Rule
 
 STARTUP_PENDING = Rule(

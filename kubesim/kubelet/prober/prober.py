@@ -3,8 +3,6 @@
 Upstream: pkg/kubelet/prober/prober.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from functools import partial

@@ -7,8 +7,6 @@ Upstream: pkg/kubelet/prober/prober_manager.go. Left out: the extra readiness pr
 a container that is not ready.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from random import Random
 

@@ -4,8 +4,6 @@ Upstream: pkg/kubelet/prober/results, and `resultRun` in pkg/kubelet/prober/work
 reached their threshold are kept in `PodState`: `started`, `ready` and `failed_probes`.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.kubelet.prober.container_probe import LIVENESS, READINESS, STARTUP, ContainerProbe

@@ -3,8 +3,6 @@
 Upstream: pkg/probe/util.go, pkg/probe/http/request.go and pkg/kubelet/container/helpers.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.views import ContainerPort, HTTPGetAction

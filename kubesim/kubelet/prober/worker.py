@@ -5,8 +5,6 @@ Upstream runs one goroutine per probe. Here a worker is a timer, and has a task 
 Upstream: pkg/kubelet/prober/worker.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

@@ -6,8 +6,6 @@ Upstream: pkg/kubelet/metrics, and github.com/google/cadvisor/metrics. Left out:
 CPU throttling, and the timestamps of samples.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 

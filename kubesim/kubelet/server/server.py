@@ -8,8 +8,6 @@ Upstream: pkg/kubelet/server, and `validateContainerLogStatus` in pkg/kubelet/ku
 /debug and /run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any

@@ -3,8 +3,6 @@
 Upstream: pkg/kubelet/server/stats. Left out: network and disk I/O, system containers, logs and single volumes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubesim.api.quantity import milli, value

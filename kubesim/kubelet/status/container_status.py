@@ -8,8 +8,6 @@ pkg/kubelet/prober/prober_manager.go. Left out: the limit of 12 KiB on all termi
 A running container that the runtime loses always gets a new `lastState`; upstream keeps an earlier exit and its count.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 

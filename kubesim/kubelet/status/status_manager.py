@@ -9,8 +9,6 @@ node lifecycle controller marks Pods as not ready when their node stops sending 
 Upstream: pkg/kubelet/status/status_manager.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from functools import cache
 from typing import Any

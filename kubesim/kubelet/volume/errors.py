@@ -3,8 +3,6 @@
 Upstream returns plain errors from pkg/volume and pkg/kubelet/volumemanager.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from kubesim.sim import Decision

@@ -8,8 +8,6 @@ Upstream: pkg/kubelet/util/manager and pkg/kubelet/token. Left out: the jitter o
 keeps the old files if a key in `items` is removed, or if it restarts after the object was deleted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubesim.api.stored import Object

@@ -8,8 +8,6 @@ Upstream: pkg/volume/{configmap,secret,downwardapi,projected,emptydir}, pkg/volu
 pkg/volume/volume_linux.go. Left out: data that already exists on PersistentVolumes. An NFS volume shows the `fsGroup`.
 """
 
-from __future__ import annotations
-
 import base64
 import posixpath
 from collections.abc import Iterable

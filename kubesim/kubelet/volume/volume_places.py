@@ -7,8 +7,6 @@ Upstream: the `SetUp` and `GetAttributes` methods in pkg/volume/{hostpath,local,
 `fsGroupChangePolicy`, the annotation `pv.beta.kubernetes.io/gid`, and the directory lost+found.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 
 from kubesim.api.services import PROVISIONED_BY

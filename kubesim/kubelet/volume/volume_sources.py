@@ -6,8 +6,6 @@ Upstream: pkg/volume/{configmap,secret,projected,hostpath,local}. Left out: fail
 pages, and the checks of a PersistentVolume's `claimRef` and of an ephemeral volume's owner.
 """
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any

@@ -9,8 +9,6 @@ Upstream: pkg/kubelet/volumemanager, pkg/volume/util/operationexecutor and pkg/u
 Left out: reconstruction from disk, filesystem resizing and SELinux.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

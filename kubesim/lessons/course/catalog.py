@@ -1,7 +1,5 @@
 """The courses and steps that a student can open."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ The command asks the user, and stores the result as `Catalog.granted`. A server,
 ask, so it refuses whatever was not granted.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection
 from pathlib import Path

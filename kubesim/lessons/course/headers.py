@@ -1,7 +1,5 @@
 """The title, the tags and the levels of a step, for lists."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

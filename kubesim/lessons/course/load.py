@@ -1,7 +1,5 @@
 """Loads a course.yaml, and finds the file of each step. Errors give the file and the line."""
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The courses and the topics (courses/topics.yaml) with a student's progress, as lists and pages show them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """A student's progress, and the step that comes next."""
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.lessons.course.catalog import LIBRARY, Catalog

@@ -1,7 +1,5 @@
 """Finds the files that a step shares with the other steps of its course, such as `-f ../app.yaml`."""
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Detects an edit of a teacher's step."""
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

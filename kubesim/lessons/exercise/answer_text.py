@@ -4,8 +4,6 @@ A file can be saved output, in which an entry only has to occur. One line withou
 words beside an entry count too, as in `kubesim.scenario.typed_answer`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import NamedTuple

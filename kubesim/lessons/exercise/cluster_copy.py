@@ -5,8 +5,6 @@ and which nodes and components are stopped. Left out: running containers, so eve
 with an empty file system; and network faults.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial

@@ -4,8 +4,6 @@ The check runs in a copy of the cluster (`cluster_copy`) on a nested loop, so th
 stays responsive. Its result is cached until a user changes the cluster. See docs/adr/0028.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass

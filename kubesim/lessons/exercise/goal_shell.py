@@ -3,8 +3,6 @@
 It has the built-in kubectl, files that exist only in memory, and `kubesim ssh`. Nothing in it reaches this machine.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """What the goals `unchanged` and `permissions` compare with. It is stored, so that a restart does not reset it."""
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.policy_rule import PolicyRule

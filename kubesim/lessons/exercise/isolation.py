@@ -4,8 +4,6 @@ The search tries the existing Pods, possible new Pods in every namespace and in 
 their labels, addresses and ports from the policies, so that it finds whatever a rule admits. It sends no traffic.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from ipaddress import ip_network
 from typing import NamedTuple

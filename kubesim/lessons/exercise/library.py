@@ -1,7 +1,5 @@
 """Finds exercises: the built-in ones by name, and the user's by path."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubesim.scenario.library import files_in, find_file, split_step

@@ -1,7 +1,5 @@
 """Loads and validates an exercise file. As for scenarios, errors give the file and the line."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple

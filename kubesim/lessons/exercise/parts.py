@@ -1,7 +1,5 @@
 """The text of a practice that is shown one part at a time, and the predictions that a student makes in it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import NamedTuple

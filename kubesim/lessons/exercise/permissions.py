@@ -1,7 +1,5 @@
 """The goal `permissions`: compares what RBAC grants to every subject with what it granted when the exercise began."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from msgspec.structs import replace

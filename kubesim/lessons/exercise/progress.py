@@ -5,8 +5,6 @@ busy machine the observer publishes the changes of many seconds at once. Other o
 batch. Active checks (a request, a permission) run on demand.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path

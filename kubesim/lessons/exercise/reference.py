@@ -3,8 +3,6 @@
 python -m kubesim.lessons.exercise.reference > docs/reference/exercises.md
 """
 
-from __future__ import annotations
-
 import re
 
 from kubesim.lessons.exercise.schema import ExerciseFile

@@ -1,7 +1,5 @@
 """The result of a goal, and the points of an exercise."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 

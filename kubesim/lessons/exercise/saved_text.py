@@ -1,7 +1,5 @@
 """Decodes a student's file, as an editor or PowerShell has saved it."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 

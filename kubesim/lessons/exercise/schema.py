@@ -3,8 +3,6 @@
 The field reference in docs/reference/exercises.md is generated from these models.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Annotated, Any, Literal, Self
 

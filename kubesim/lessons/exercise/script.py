@@ -9,8 +9,6 @@ This keeps a script away from the user's clusters and secrets, but it is not a s
 wherever the user can.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 import subprocess

@@ -4,8 +4,6 @@
 `kubesim.lessons.exercise.script` provides.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

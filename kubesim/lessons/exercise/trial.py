@@ -5,8 +5,6 @@ count as solved, even briefly, because a student who sees "Solved" stops working
 of the setup, or if only undecided goals stand between an attempt and its verdict.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """The goal `unchanged`: compares the fields that a user can set with their values when the exercise began. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from itertools import zip_longest

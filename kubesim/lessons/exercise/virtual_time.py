@@ -7,8 +7,6 @@ While scripts run, SPEED virtual seconds pass per real second. This file runs as
 import kubesim, because scripts call it often and it must start quickly.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Finds an entry of a `file` goal in a text, as whole words or as a whole number."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The card of the request figure that shows which requests a policy, a webhook or a Pod Security level checks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """All figures by name, and the trace records that they need."""
 
-from __future__ import annotations
-
 from kubesim.presentation.figures.chart.figure import ChartFigure
 from kubesim.presentation.figures.control_loop import ControlLoopFigure
 from kubesim.presentation.figures.dependencies import DependenciesFigure

@@ -1,7 +1,5 @@
 """The cache of an informer, rebuilt from the lists and the watch events that its client received."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from http import HTTPStatus
 from typing import override

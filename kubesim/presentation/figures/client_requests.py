@@ -1,7 +1,5 @@
 """The panel `requests` of the whole-cluster figure: which Pods have answered the latest requests of each client."""
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Any
 

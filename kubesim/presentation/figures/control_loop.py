@@ -1,7 +1,5 @@
 """The figure of a control loop: the ReplicaSet controller observes, compares and acts, all through the API server."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, override
 

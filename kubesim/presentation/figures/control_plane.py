@@ -1,7 +1,5 @@
 """What the whole-cluster figure shows of the control plane: its components, and their links to the API servers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 

@@ -3,8 +3,6 @@
 A test compares both, so that a run can report a mark that is not drawn without running the page.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The interface of a figure, and the frames that it produces."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Sequence
 from typing import Any, ClassVar, Literal

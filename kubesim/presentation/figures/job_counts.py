@@ -1,7 +1,5 @@
 """The numbers of succeeded and failed Pods that the figures show for a Job."""
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 from kubesim.controllers.job.indexes import COMPLETION_INDEX, has_index, parse_indexes
 from kubesim.controllers.job.state import FINALIZER

@@ -1,7 +1,5 @@
 """The caches behind late watches, rebuilt from the recorded writes and delays, and how they differ from the store."""
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Iterator

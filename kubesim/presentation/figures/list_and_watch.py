@@ -1,7 +1,5 @@
 """The figure of list and watch: the stored Pods, a client's cache of them, and the API server's recent changes."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping, Sequence
 from http import HTTPStatus

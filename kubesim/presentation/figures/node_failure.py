@@ -1,7 +1,5 @@
 """The figure of a node failure: what the API says about the nodes, above what is true on their machines."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, override
 

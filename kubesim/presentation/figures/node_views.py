@@ -1,7 +1,5 @@
 """A node as the figures of the whole cluster and of a node failure show it, and the choice of the nodes to show."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

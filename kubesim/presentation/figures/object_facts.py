@@ -1,7 +1,5 @@
 """The few facts about an object that its card in the whole-cluster figure shows, by kind."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Literal

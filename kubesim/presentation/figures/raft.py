@@ -1,7 +1,5 @@
 """The figure of Raft: etcd's members with their roles and election timers, their messages, and their logs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, override
 

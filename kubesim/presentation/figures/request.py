@@ -1,7 +1,5 @@
 """The figure of one request, which passes the five stages of the API server like gates on its way to etcd."""
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """The figure of a rolling update: a Deployment's Pods as a stack between its two limits, beside the earlier stacks."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Sequence
 from typing import Any, override

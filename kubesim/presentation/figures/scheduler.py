@@ -1,7 +1,5 @@
 """The figure of the scheduler: one Pod, the requests on each node, and each node's filter result or score."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Any, NamedTuple, override

@@ -1,7 +1,5 @@
 """A Pod's requests and affinity rules, and the results of a scheduling attempt, in a few words."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.quantity import milli

@@ -1,7 +1,5 @@
 """The figure of a Service: its endpoints in the API, one node's forwarding rules, and the packets that pass them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import Any, override

@@ -1,7 +1,5 @@
 """Finds the objects that a stop names as `KIND/NAME` in `show` and `mark`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from fnmatch import fnmatchcase
 from functools import cache

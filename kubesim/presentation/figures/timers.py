@@ -1,7 +1,5 @@
 """The timers that the whole-cluster figure draws. Each is the deadline of a component's latest decision."""
 
-from __future__ import annotations
-
 from kubesim.presentation.figures.cluster_state import ClusterState, View
 from kubesim.presentation.picture.actors import component_of
 from kubesim.sim import DecisionRecord

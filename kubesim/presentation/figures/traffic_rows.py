@@ -1,7 +1,5 @@
 """The panel `requests` of the rolling-update figure: when the requests of each `traffic` entry have failed."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.traffic import CLIENT_REQUEST

@@ -1,7 +1,5 @@
 """Short labels for the requests that figures draw, such as `create Pod D`."""
 
-from __future__ import annotations
-
 from kubesim.api.conditions import condition
 from kubesim.history.narration.events import Fact, What
 from kubesim.history.narration.meaning import facts_of_change

@@ -1,7 +1,5 @@
 """Finds the marks of the time slider: faults, repairs, and the user's commands that changed something."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping, Sequence
 from textwrap import shorten

@@ -4,8 +4,6 @@ A figure remembers what it has drawn, such as the places of Pods. So the run is 
 the stops are the same with and without the slider.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from itertools import accumulate
 

@@ -1,7 +1,5 @@
 """Chooses the moments at which a figure is computed, because that takes time in proportion to the cluster."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Sequence
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Maps each actor to the component in which it runs, and a write to the request that made it."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from kubesim.api.extension import CUSTOM_METRICS_ADAPTER

@@ -1,7 +1,5 @@
 """The inside of the API server: one step for each request, and the open watches."""
 
-from __future__ import annotations
-
 from typing import Any, override
 
 import msgspec

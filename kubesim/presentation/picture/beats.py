@@ -1,7 +1,5 @@
 """Groups narration lines into beats, which are the steps of an animation, and turns a line into a headline."""
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import What
 from kubesim.presentation.picture.entries import Headline

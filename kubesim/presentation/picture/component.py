@@ -1,7 +1,5 @@
 """The base class of the builders that describe the inside of a component."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, ClassVar
 

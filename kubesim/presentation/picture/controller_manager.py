@@ -1,7 +1,5 @@
 """The inside of the controller manager: the ownership tree, the running timers, and a step for each reconcile."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 The marks are on the changes, because a line about several Pods has its turn before most of its changes.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterator
 from itertools import count

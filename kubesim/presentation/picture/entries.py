@@ -1,7 +1,5 @@
 """The entries of the overview: Pods, nodes, workloads and Services, and how each is derived from its API object."""
 
-from __future__ import annotations
-
 import re
 from typing import Literal
 

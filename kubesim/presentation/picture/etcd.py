@@ -1,7 +1,5 @@
 """The inside of etcd: its keys, what the last revisions changed, and the members of a Raft cluster."""
 
-from __future__ import annotations
-
 from itertools import islice
 from typing import override
 

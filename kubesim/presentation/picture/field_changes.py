@@ -1,7 +1,5 @@
 """Lists the fields in which two revisions of an object differ, as short phrases such as `spec.replicas: 3 → 5`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which node heartbeats the picture shows. A run needs this without the rest of the picture."""
 
-from __future__ import annotations
-
 from kubesim.api.services import NODE_LEASE_NAMESPACE
 from kubesim.history.recording import Change
 

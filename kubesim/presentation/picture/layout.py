@@ -1,7 +1,5 @@
 """Which figure a scenario shows and whose tables Details opens, at each of its steps."""
 
-from __future__ import annotations
-
 from typing import override
 
 from kubesim.presentation.picture.component import ComponentBuilder

@@ -7,8 +7,6 @@
 Each decision of a kubelet is a step of its node. `services.py` adds the entries for kube-proxy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import override
 

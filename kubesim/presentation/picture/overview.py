@@ -6,8 +6,6 @@ picture is a table of entries keyed by object name. Each row lists the entries t
 (null: removed) and has a sequence number in `turn`. A viewer only collects entries; the highest `turn` wins.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 from itertools import islice

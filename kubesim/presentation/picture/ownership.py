@@ -1,7 +1,5 @@
 """The ownership tree: each workload with its owner, its desired number of Pods, and the Pods that it really has."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 

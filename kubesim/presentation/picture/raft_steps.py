@@ -3,8 +3,6 @@
 A member is described by the fields of an `etcd_members` record (`kubesim/etcd/member_tracer.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.stored import Object

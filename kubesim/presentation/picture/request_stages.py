@@ -1,7 +1,5 @@
 """Describes a traced request (`api_request`) as the stages of the API server, with the outcome of each."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from http import HTTPStatus
 from typing import Any, Literal

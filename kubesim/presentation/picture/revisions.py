@@ -1,7 +1,5 @@
 """The revision of the Pod template from which each Pod was created."""
 
-from __future__ import annotations
-
 from kubesim.api.services import DEPLOYMENT_REVISION
 from kubesim.api.stored import Object
 from kubesim.history.narration.events import name_of

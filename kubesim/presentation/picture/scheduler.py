@@ -1,7 +1,5 @@
 """The inside of the scheduler: its queue, and one step for each scheduling attempt."""
 
-from __future__ import annotations
-
 from itertools import islice
 from typing import override
 

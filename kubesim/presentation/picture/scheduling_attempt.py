@@ -4,8 +4,6 @@ A record has a `table` (`kubesim/scheduler/explain/table_data.py`) if it is from
 open. Otherwise it has only the number of nodes for each reason, and the highest total scores.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.stored import Object

@@ -8,8 +8,6 @@
 `kubesim/proxy/reporter.py` emits the records.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import chain
 from typing import Any

@@ -1,7 +1,5 @@
 """Describes what triggered a reconcile, and how far the controller's caches were behind."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Mapping, Sequence
 

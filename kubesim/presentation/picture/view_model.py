@@ -5,8 +5,6 @@ History becomes rows of three types: changes, narration lines, and details (deci
 overview, and `views` for each component. To show a moment, the page applies the rows up to its turn.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 import msgspec

@@ -1,7 +1,5 @@
 """Finds where a written stop disagrees with its figure or its moment, although it can be shown."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from collections.abc import Set as AbstractSet

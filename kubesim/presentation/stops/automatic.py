@@ -4,8 +4,6 @@ They are the step's `say`, actions and questions, and the news among its moments
 twelve seconds after it happened, so a live run shows the same stops as its recording.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter, deque
 from functools import partial

@@ -1,7 +1,5 @@
 """Durations that agree with the clock of the page."""
 
-from __future__ import annotations
-
 import math
 
 CLOCK_TOLERANCE_SECONDS = 0.001  # As in `clock` of web/page/shared/words.js.

@@ -3,8 +3,6 @@
 If a step with stops also has a `say` or a question, the whole scenario is narrated with its steps' texts instead.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """The automatic stops of an experiment. Its reader knows the basics, and wants to see what its charts mark."""
 
-from __future__ import annotations
-
 import re
 
 import msgspec

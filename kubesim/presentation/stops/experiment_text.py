@@ -1,7 +1,5 @@
 """The words of an experiment's stops, where the usual ones have formulas, raw errors or advanced terms."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from kubesim.history.narration.events import Line

@@ -1,7 +1,5 @@
 """Chooses the figure that draws the moment of an automatic stop."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 

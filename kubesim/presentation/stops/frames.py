@@ -1,7 +1,5 @@
 """Collects the frames of a figure between two stops."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from kubesim.history.moment_order import Moment

@@ -1,7 +1,5 @@
 """Lists what an author can select in each step of a recording: as an overview, or as YAML to paste into a scenario."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The moments of a recording as stops see them: in steps with automatic stops, a lasting outage is reported once."""
 
-from __future__ import annotations
-
 import math
 from typing import override
 

@@ -1,7 +1,5 @@
 """Decides which moments deserve an automatic stop, and which of them are similar enough to share one."""
 
-from __future__ import annotations
-
 import re
 from enum import Enum, auto
 from functools import cache

@@ -1,7 +1,5 @@
 """The titles and sentences of automatic stops. The sentences are Markdown, in which Pods still have their names."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """What a stop can select in a moment: the facts of a write, a decision, a trace record or a narrated event."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping
 from functools import cache

@@ -1,7 +1,5 @@
 """Finds the moments of the stops that an author has written for a step."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence

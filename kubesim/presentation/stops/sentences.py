@@ -1,7 +1,5 @@
 """Fills in the sentences of a stop. They are Markdown, with the placeholders of history/decision_text.py."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, override

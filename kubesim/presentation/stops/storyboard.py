@@ -1,7 +1,5 @@
 """Turns the rows of a recording into stops, with their sentences and the frames of their figures."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Shortens the output of an automatic stop's commands to what fits beside the figure on a laptop."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from textwrap import wrap
 

@@ -3,8 +3,6 @@
 The figure shows the counts of the decision, because the controller counts replicas, and does not look at Pods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import override
 

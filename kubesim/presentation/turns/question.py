@@ -1,7 +1,5 @@
 """Waits for the decisions that a stop's question asks about."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Creates the turn "decide each row" from rows and their recorded answers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ web/page/turns/row_figure.js draws it. In its texts, `**` encloses bold words. A
 style sheet, such as `running`, `waiting`, `failed`, `unknown`, `accent`, `quiet` or `pod-2`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal
 

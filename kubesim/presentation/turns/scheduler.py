@@ -3,8 +3,6 @@
 The attempt's table has the answer. The facts of the figure must lead to the same one; otherwise the question is unfair.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import override
 

@@ -1,7 +1,5 @@
 """The facts that the scheduler's question shows about a Pod and the nodes, and the filters that they decide."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from fractions import Fraction
 

@@ -1,7 +1,5 @@
 """The figure of the scheduler's question: the Pod with its rules, and a row for each node."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

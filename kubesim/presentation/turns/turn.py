@@ -1,7 +1,5 @@
 """A turn, which is one decision for the student to make, and the interface of the roles that create turns."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from typing import ClassVar

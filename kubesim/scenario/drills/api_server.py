@@ -1,7 +1,5 @@
 """The levels of the API server and etcd: which writes conflict, and which event a write sends to each watch."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Finds and runs the function of a level. Only this package is searched, so a course cannot supply code."""
 
-from __future__ import annotations
-
 import pkgutil
 from collections.abc import Mapping
 from importlib import import_module

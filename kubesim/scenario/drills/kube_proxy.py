@@ -1,7 +1,5 @@
 """The levels of kube-proxy: which Pods are in the rules of node-1 for a Service."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from random import Random

@@ -1,7 +1,5 @@
 """The levels of the kubelet: what the results of probes lead to, and which Pod it evicts under memory pressure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from random import Random
 from typing import NamedTuple

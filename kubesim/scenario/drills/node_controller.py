@@ -1,7 +1,5 @@
 """The levels of the node controller: which nodes it marks Unknown, and which Pods are then evicted."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from math import inf

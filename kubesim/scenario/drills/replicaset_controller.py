@@ -1,7 +1,5 @@
 """The levels of the ReplicaSet controller's drill: which Pods it counts, which it owns, and which it deletes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from random import Random
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """What the levels share: a cluster that keeps its decisions, Pods that are named by letters, and their rows."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from random import Random

@@ -1,7 +1,5 @@
 """For levels that draw time: runs a cluster second by second, and turns its samples into intervals."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from inspect import isawaitable
 from itertools import groupby

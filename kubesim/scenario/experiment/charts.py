@@ -1,7 +1,5 @@
 """Computes the charts and the marks of one case from its readings. Pure; the page only draws them."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Describes an experiment for its page: everything that does not depend on the settings."""
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.stored import Object

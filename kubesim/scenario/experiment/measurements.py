@@ -1,7 +1,5 @@
 """Computes a measurement from the readings of a run, and compares it with its goal. Pure."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import msgspec

@@ -1,7 +1,5 @@
 """Collects the readings of an experiment while one of its cases runs. It only observes."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Callable, Iterable, Sequence

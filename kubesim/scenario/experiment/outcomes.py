@@ -1,7 +1,5 @@
 """Runs all cases of one combination of settings. The page, `kubesim run` and `kubesim sweep` all show its outcome."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Describes one case of an experiment for the automatic stops of its recording."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import msgspec

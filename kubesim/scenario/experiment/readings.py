@@ -1,7 +1,5 @@
 """What a meter has observed in one run. Times are seconds from the start of the run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The schema of `spec.experiment`. The manual's field reference is generated from these models."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Annotated, Any, Literal, Self
 

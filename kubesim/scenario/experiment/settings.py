@@ -1,7 +1,5 @@
 """The settings of an experiment, and their combinations."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from itertools import product

@@ -1,7 +1,5 @@
 """What a run of an experiment ends with, in the terminal and on a page: its measurements, goals and verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

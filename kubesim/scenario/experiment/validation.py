@@ -1,7 +1,5 @@
 """Checks that an experiment refers only to cases, traffic, times, moments and fields that exist."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Collection, Iterator, Mapping

@@ -4,8 +4,6 @@ Upstream: pkg/scheduler/apis/config/validation/validation_pluginargs.go, k8s.io/
 k8s.io/component-helpers/scheduling/corev1/nodeaffinity.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from itertools import pairwise

@@ -3,8 +3,6 @@
 `kubesim.scheduler.config.file` reads them from a file. Upstream: pkg/scheduler/apis/config.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.flags.configuration import LeaderElectionConfiguration

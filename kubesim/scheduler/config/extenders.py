@@ -3,8 +3,6 @@
 Upstream: `Extender` in pkg/scheduler/apis/config/types.go, and `validateExtenders` in validation/validation.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.validation.metadata import qualified_name

@@ -6,8 +6,6 @@ errors are reported together, each with its field path, before the scheduler sta
 Upstream: pkg/scheduler/apis/config/types.go and validation/validation.go.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Mapping, Sequence
 from functools import partial

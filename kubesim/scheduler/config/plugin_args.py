@@ -9,8 +9,6 @@ EBSLimits are ignored.
 Upstream: pkg/scheduler/apis/config/types_pluginargs.go and validation/validation_pluginargs.go.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Mapping
 from typing import Any

@@ -11,8 +11,6 @@ Upstream: `mergePlugins` in pkg/scheduler/apis/config/v1, and `expandMultiPointP
 pkg/scheduler/framework/runtime.
 """
 
-from __future__ import annotations
-
 import importlib
 import importlib.util
 import sys

@@ -1,7 +1,5 @@
 """A scheduling attempt that found no feasible node, and the explanation of one node's rejection."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A real attempt stops at a node's first rejection, so it does not show whether th
 built-in plugins are called here, because a custom plugin may keep state. Upstream has no equivalent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """The rules for a Pod that gets a node: why that node was selected, and what the binding waits for."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import islice
 from typing import Any

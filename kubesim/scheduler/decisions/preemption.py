@@ -1,7 +1,5 @@
 """The rules of preemption: what the preemptor waits for, why each victim was chosen, or why there are no victims."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

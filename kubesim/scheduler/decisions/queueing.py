@@ -1,7 +1,5 @@
 """The rules for a Pod whose nodes the scheduler does not evaluate: it is gated, ignored or backing off."""
 
-from __future__ import annotations
-
 from kubesim.sim import Effect, Rule
 
 GATED = Rule(

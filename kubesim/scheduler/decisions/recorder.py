@@ -1,7 +1,5 @@
 """Records the scheduler's decisions about Pods. Each new result for a Pod replaces the previous one."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ The rule of the main reason has the general advice. Before it comes a step that 
 node, if there is one. After it come a second obstacle on the same node, and the kind of new node that would fit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

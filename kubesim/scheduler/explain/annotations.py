@@ -8,8 +8,6 @@ extension points that it implements in kubesim.
 Upstream: sigs.k8s.io/kube-scheduler-simulator, simulator/scheduler/plugin/resultstore and storereflector.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

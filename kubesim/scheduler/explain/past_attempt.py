@@ -7,8 +7,6 @@ earlier records provide the Pods that were only assumed. The same plugins then e
 Extenders are not called again, and the state of custom plugins is not restored. Upstream has no equivalent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from random import Random
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """Explains preemption: the candidate nodes, their victims and reprieved Pods, and why one node was selected."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.stored import Object

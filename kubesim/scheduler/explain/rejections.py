@@ -5,8 +5,6 @@ one function per built-in filter plugin, which reads the same Pod, node and cycl
 plugins, `explain_rejection` or the status message is used. Upstream has no equivalent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 
 import msgspec

@@ -3,8 +3,6 @@
 It runs the plugins again on a snapshot, one node at a time, without side effects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import msgspec

@@ -10,8 +10,6 @@ Nodes with identical results share one entry.
 An entry with many nodes lists only the first ones, and `count` is their total number.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Any
 

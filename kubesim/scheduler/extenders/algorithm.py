@@ -6,8 +6,6 @@ Upstream: `findNodesThatPassExtenders`, `prioritizeNodes` and `extendersBinding`
 `callExtenders` in pkg/scheduler/framework/preemption.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 Upstream: Extender in staging/src/k8s.io/kube-scheduler/config/v1/types.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -8,8 +8,6 @@ fails, the Pod returns to the queue, unless the extender is `ignorable`.
 Upstream: pkg/scheduler/extender.go and staging/src/k8s.io/kube-scheduler/extender/v1.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any

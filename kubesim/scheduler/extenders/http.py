@@ -6,8 +6,6 @@ calls fail there with an error that says so.
 Upstream: `send` in pkg/scheduler/extender.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

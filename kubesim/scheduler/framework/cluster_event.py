@@ -8,8 +8,6 @@ Upstream: pkg/scheduler/framework/events.go and staging/src/k8s.io/kube-schedule
 
 # ruff: noqa: ARG001 (an extension point has the same parameters for every plugin)
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from enum import Enum
 from typing import Any

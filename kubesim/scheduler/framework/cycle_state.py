@@ -3,8 +3,6 @@
 Upstream: pkg/scheduler/framework/cycle_state.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 from typing import Any
 

@@ -6,8 +6,6 @@
 Upstream: staging/src/k8s.io/kube-scheduler/framework/interface.go.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 
 import msgspec

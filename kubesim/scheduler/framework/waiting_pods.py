@@ -5,8 +5,6 @@ A plugin allows or rejects a Pod through `handle.waiting_pods`. A timeout counts
 Upstream: pkg/scheduler/framework/runtime/waiting_pods_map.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from kubesim.api.durations import go_duration

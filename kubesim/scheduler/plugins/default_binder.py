@@ -3,8 +3,6 @@
 Upstream: pkg/scheduler/framework/plugins/defaultbinder.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubesim.api.errors import ApiError, TransportError

@@ -6,8 +6,6 @@ does not attract all its Pods. The sum is clamped between 23 MB and 1000 MB per 
 Upstream: pkg/scheduler/framework/plugins/imagelocality.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 
 from kubesim.scheduler.framework.cycle_state import CycleState

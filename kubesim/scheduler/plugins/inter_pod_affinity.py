@@ -14,8 +14,6 @@ Upstream: pkg/scheduler/framework/plugins/interpodaffinity. Its queueing hints m
 such as a term with a `namespaceSelector`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

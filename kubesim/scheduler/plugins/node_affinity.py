@@ -7,8 +7,6 @@ all its Pods (`addedAffinity`).
 Upstream: pkg/scheduler/framework/plugins/nodeaffinity.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

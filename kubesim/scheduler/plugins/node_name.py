@@ -6,8 +6,6 @@ plugins themselves.
 Upstream: pkg/scheduler/framework/plugins/nodename. Left out: PreFilter, which selects the same node earlier.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.scheduler.framework.cluster_event import ClusterEvent, EventWithHint

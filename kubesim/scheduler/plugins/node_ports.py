@@ -3,8 +3,6 @@
 Upstream: pkg/scheduler/framework/plugins/nodeports.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

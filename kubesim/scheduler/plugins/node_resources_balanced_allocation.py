@@ -6,8 +6,6 @@ measures how the Pod changes the balance: it is 75 for no change, and higher for
 Upstream: pkg/scheduler/framework/plugins/noderesources/balanced_allocation.go.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 

@@ -11,8 +11,6 @@ Upstream: pkg/scheduler/framework/plugins/noderesources/fit.go. It lists a node'
 of the requests, and its Score ignores the incoming Pod's Pod-level requests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

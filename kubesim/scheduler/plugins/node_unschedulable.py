@@ -4,8 +4,6 @@
 Upstream: pkg/scheduler/framework/plugins/nodeunschedulable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

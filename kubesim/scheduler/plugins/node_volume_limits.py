@@ -7,8 +7,6 @@ excludes the nodes on which it is not installed.
 Upstream: pkg/scheduler/framework/plugins/nodevolumelimits. Left out: in-tree volumes migrated to CSI.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

@@ -8,8 +8,6 @@ defaults or the profile's `defaultConstraints`.
 `kubesim.scheduler.wide_columns` has the fast path. Upstream: pkg/scheduler/framework/plugins/podtopologyspread.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import Any

@@ -3,8 +3,6 @@
 Upstream: k8s.io/component-helpers/storage/ephemeral and pkg/scheduler/framework/plugins/volumerestrictions.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -3,8 +3,6 @@
 Upstream: pkg/scheduler/framework/plugins/queuesort.
 """
 
-from __future__ import annotations
-
 from kubesim.scheduler.framework.interface import QueueSortPlugin
 from kubesim.scheduler.pod_info import PodInfo
 

@@ -3,8 +3,6 @@
 Upstream: pkg/scheduler/framework/plugins/registry.go and pkg/scheduler/apis/config/v1/default_plugins.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import msgspec

@@ -8,8 +8,6 @@ Upstream: resource_allocation.go, least_allocated.go, most_allocated.go and requ
 pkg/scheduler/framework/plugins/noderesources. Left out: extended resources backed by DRA devices.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 import msgspec

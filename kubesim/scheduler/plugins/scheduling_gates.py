@@ -4,8 +4,6 @@ The controller that put a gate into spec.schedulingGates removes it when the Pod
 Upstream: pkg/scheduler/framework/plugins/schedulinggates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

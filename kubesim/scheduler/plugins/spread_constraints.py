@@ -6,8 +6,6 @@ which spread it over nodes and zones.
 Upstream: pkg/scheduler/framework/plugins/podtopologyspread/common.go and plugin.go, and plugins/helper/spread.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 
 import msgspec

@@ -5,8 +5,6 @@ NoSchedule and NoExecute taints are filters. Untolerated PreferNoSchedule taints
 Upstream: pkg/scheduler/framework/plugins/tainttoleration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Upstream: k8s.io/component-helpers/scheduling/corev1. Left out: the operators Lt
 by default.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from kubesim.api.scheduling import tolerates

@@ -10,8 +10,6 @@ Upstream: pkg/scheduler/framework/plugins/volumebinding. Left out: in-tree volum
 hint for CSIDriver updates.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property

@@ -6,8 +6,6 @@ better, so the Pod gets the node with the largest matching volume or the most fr
 Upstream: `Score` and scorer.go in pkg/scheduler/framework/plugins/volumebinding.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

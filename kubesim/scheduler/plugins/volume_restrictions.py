@@ -7,8 +7,6 @@ Upstream: pkg/scheduler/framework/plugins/volumerestrictions. It does not count 
 its PVC. This plugin does, because kubesim's kubelet does not enforce ReadWriteOncePod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -6,8 +6,6 @@ checks.
 Upstream: pkg/scheduler/framework/plugins/volumezone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

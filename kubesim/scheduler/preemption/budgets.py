@@ -3,8 +3,6 @@
 Upstream: `FilterVictimsWithPDBViolation` in pkg/scheduler/framework/preemption.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from kubesim.api.selectors import Selector, label_selector

@@ -8,8 +8,6 @@ Upstream: `SelectVictimsOnNode` in pkg/scheduler/framework/plugins/defaultpreemp
 pkg/scheduler/framework/preemption.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import ClassVar
 

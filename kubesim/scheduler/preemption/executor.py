@@ -8,8 +8,6 @@ binding cycle fails, and it returns to the queue.
 Upstream: `prepareCandidateAsync` in pkg/scheduler/framework/preemption/executor.go (SchedulerAsyncPreemption).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 

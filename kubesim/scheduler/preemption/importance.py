@@ -5,8 +5,6 @@ A Pod without `status.startTime` counts as starting now. Ties keep the order in 
 Upstream: `MoreImportantVictim` in pkg/scheduler/framework/preemption, and `GetPodStartTime` in pkg/scheduler/util.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from kubesim.scheduler.pod_info import PodInfo

@@ -3,8 +3,6 @@
 Upstream: `IsPodRunningPreemption` in pkg/scheduler/framework/preemption/executor.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.api.stored import Stored

@@ -6,8 +6,6 @@ of priorities, fewest victims, latest start time of the most important victims.
 Upstream: `pickOneNodeForPreemption` in pkg/scheduler/framework/preemption.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 

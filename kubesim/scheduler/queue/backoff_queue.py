@@ -7,8 +7,6 @@ that Pods that failed together are retried together, in order of priority.
 Upstream: pkg/scheduler/backend/queue/backoff_queue.go (with SchedulerPopFromBackoffQ, enabled since v1.33).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.scheduler.queue.queued_pod import Key, Place, PodHeap, QueuedPod

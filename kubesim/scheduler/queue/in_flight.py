@@ -6,8 +6,6 @@ Pods are in flight, and are checked for each Pod that returns to the queue.
 Upstream: `inFlightPods` and `inFlightEvents` in pkg/scheduler/backend/queue/active_queue.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 

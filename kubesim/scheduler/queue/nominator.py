@@ -6,8 +6,6 @@ equal priority in the meantime, so Filter takes nominated Pods into account.
 Upstream: pkg/scheduler/backend/queue/nominator.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.scheduler.change_log import ChangeLog

@@ -3,8 +3,6 @@
 Upstream: `QueuedPodInfo` in pkg/scheduler/framework/types.go, and pkg/scheduler/backend/heap.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Callable
 from enum import Enum

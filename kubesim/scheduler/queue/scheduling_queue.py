@@ -10,8 +10,6 @@ hint, or after 5 minutes. Gated Pods stay with the unschedulable Pods until thei
 Upstream: pkg/scheduler/backend/queue/scheduling_queue.go. Left out: metrics.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial

@@ -6,8 +6,6 @@ their PVCs, because the built-in queueing hints ignore the PVCs of other Pods.
 Upstream: pkg/scheduler/backend/queue/unschedulable_pods.go, which has no index.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from itertools import count
 from typing import NamedTuple

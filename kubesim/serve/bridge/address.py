@@ -6,8 +6,6 @@ password can also be set in KUBESIM_MQTT_PASSWORD, which keeps it out of the pro
 `http://HOST[:PORT]/ROOM` addresses a teacher's `kubesim classroom` instead of a broker (posting.py).
 """
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Mapping
 from dataclasses import dataclass, field

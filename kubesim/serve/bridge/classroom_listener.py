@@ -1,7 +1,5 @@
 """Receives the messages of a classroom in real time: from a broker, with reconnects, or as HTTP posts."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any

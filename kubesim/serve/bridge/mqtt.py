@@ -8,8 +8,6 @@ unacknowledged part of the trace (at-least-once delivery; `serial` identifies du
 Retained commands may be stale and are not executed. The protocol is MQTT 3.1.1, and the client library is aiomqtt.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import logging

@@ -3,8 +3,6 @@
 It is served on loopback only. Other host names are rejected to prevent DNS rebinding.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

@@ -5,8 +5,6 @@ sent, and the teacher cannot send commands. As with a broker, a real-time thread
 cluster.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from contextlib import closing

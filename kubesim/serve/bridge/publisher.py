@@ -4,8 +4,6 @@ Like the recorder and the narrator, it reads object changes from the observer an
 messages are the lines of a recording, so they match the `--trace` file of the same run.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Callable

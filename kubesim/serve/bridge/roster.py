@@ -1,7 +1,5 @@
 """Builds the classroom table, one row per cluster, from the received messages. It does no I/O."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Publishes a scenario run over MQTT: `kubesim run NAME --mqtt URL`."""
 
-from __future__ import annotations
-
 from kubesim.api import json_codec
 from kubesim.cluster import SimCluster
 from kubesim.scenario import Loaded

@@ -11,8 +11,6 @@ kubesim/CLUSTER/cmd/WHAT                     incoming commands
 kubesim/CLUSTER/answers/ID                   their results
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any, NamedTuple
 

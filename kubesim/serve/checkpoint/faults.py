@@ -1,7 +1,5 @@
 """Describes the faults that are in effect in the format of a scenario's step, and injects them again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubesim.api.stored import Object

@@ -1,7 +1,5 @@
 """The stored form of the files on a node or in a volume."""
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.containers.environment import File, Folder, large_file, size_of

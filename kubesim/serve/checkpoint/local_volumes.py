@@ -4,8 +4,6 @@ The kubelet mounts a `local` volume, or a hostPath of the type Directory, only i
 ran before would not start again.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.meta import field

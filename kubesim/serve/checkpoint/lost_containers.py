@@ -4,8 +4,6 @@ A real runtime keeps them on disk, and after a reboot reports each as exited wit
 `restartCount` and `lastState` from them. A checkpoint omits them, because the Pod statuses in etcd have the same facts.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from hashlib import sha256
 

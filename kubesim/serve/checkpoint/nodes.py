@@ -4,8 +4,6 @@ A suspended node also has its running containers, with their variables and files
 programs, so a script starts again from its first line.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.api.views import Container as ContainerSpec

@@ -4,8 +4,6 @@ Release 0.3.0 stored only the shared volumes and the initial state of an exercis
 there is no checkpoint.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

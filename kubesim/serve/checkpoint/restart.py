@@ -1,7 +1,5 @@
 """Takes the checkpoint of a cluster, and boots a new cluster from it."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

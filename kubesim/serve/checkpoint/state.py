@@ -1,7 +1,5 @@
 """The content of a checkpoint. It is a stored format: a new field needs a default."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 import msgspec

@@ -3,8 +3,6 @@
 POST act {"key": "Node node-2", "name": "stop"}
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from itertools import chain

@@ -4,8 +4,6 @@ They follow from the cluster's actual state, which is read without the API serve
 "Node node-2" or "component scheduler". `kubesim.serve.control.action_runner` runs them.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from itertools import islice

@@ -3,8 +3,6 @@
 It uses plain `http.client`, because importing a larger library would take longer than the request.
 """
 
-from __future__ import annotations
-
 import http.client
 import json
 import ssl

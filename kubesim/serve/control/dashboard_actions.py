@@ -1,7 +1,5 @@
 """Control API for the dashboard's buttons: reads a Pod's log, scales a workload, and encodes manifests."""
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 

@@ -1,7 +1,5 @@
 """Control API: reads raw keys and values from etcd."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

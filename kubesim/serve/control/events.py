@@ -3,8 +3,6 @@
 POST events {"kind": "Pod", "namespace": …, "name": …}, and optionally a position (`position.py`)
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 POST fault {"crash": "scheduler"}
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 The simulation sees only the effects: etcd reports that its space is exceeded, and the nodes' heartbeats stop.
 """
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 Registry changes are stored in the profile's settings and applied again at the next start.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

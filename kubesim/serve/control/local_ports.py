@@ -3,8 +3,6 @@
 A port stays open until its Service, or that port of the Service, is deleted, or until the cluster stops.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

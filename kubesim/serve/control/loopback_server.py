@@ -4,8 +4,6 @@ Their timeouts are in real seconds, because virtual time can run at any speed or
 kubesim.apiserver.http.server).
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import ssl

@@ -1,7 +1,5 @@
 """Control API: shows the proxy rules of a node, and traces a packet."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -8,8 +8,6 @@ requests, a free port replaces it. The number is tried again whenever a command 
 `curl $(minikube ip):NODE_PORT` does.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 from collections.abc import Callable, Iterable

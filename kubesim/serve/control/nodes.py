@@ -1,7 +1,5 @@
 """Control API: adds, powers off, powers on, disconnects and deletes nodes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from contextlib import suppress

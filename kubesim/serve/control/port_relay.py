@@ -1,7 +1,5 @@
 """Loopback ports of the cluster's process, whose connections are relayed to sessions."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

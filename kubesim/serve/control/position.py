@@ -1,7 +1,5 @@
 """Reads the earlier moment that a rewound dashboard asks about: {"seconds", "revision"}."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

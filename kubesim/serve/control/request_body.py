@@ -1,7 +1,5 @@
 """Reads and writes the JSON bodies of the control API and the dashboard in chunks."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from contextlib import suppress

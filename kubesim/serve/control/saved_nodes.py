@@ -4,8 +4,6 @@ Most of a node's configuration follows from its name and number. Only the differ
 node that cluster-autoscaler added.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 

@@ -5,8 +5,6 @@ ready Pods of each workload, and the nodes that are not Ready. The trace records
 identifies the user's changes.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from io import BytesIO

@@ -6,8 +6,6 @@ the cluster was created with `kubesim start --scenario`.
 Once a dashboard has requested the lesson, the cluster pauses at each question until the clock is resumed or stepped.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Control API for `explain-schedule`: explains a Pod's scheduling attempts from the history in etcd."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import takewhile
 

@@ -5,8 +5,6 @@ the reason, and a separate channel has the notice of a placeholder response. Eve
 that a browser's reload is a new connection and can reach another Pod.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 GET nodes/NAME/ssh?command=…&tty=1 becomes a WebSocket with the channels of `kubectl exec`.
 """
 
-from __future__ import annotations
-
 import re
 
 from aiohttp import web

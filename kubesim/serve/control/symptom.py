@@ -3,8 +3,6 @@
 POST why {"object": "http://web:8080/api", "from": "client", "namespace": …}
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ components. A step lets them run for some virtual seconds, or until one of them 
 early when its request is cancelled, which the HTTP servers do when the client disconnects.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Traces a packet at a given time in the run of a scenario."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.scenario import Loaded

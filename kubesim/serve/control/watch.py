@@ -5,8 +5,6 @@
 The first request (without `after`) starts a narrator; it stops after some time without requests.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -9,8 +9,6 @@ namespace, or with `"allNamespaces": true` in all of them. With `from`, the obje
 only the object's own changes and their causes, which avoids reading the history of a workload's Pods.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Asks `kubesim why` of a scenario's own cluster, at the end of its run or at a given time."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -4,8 +4,6 @@ POST course {}                                    all courses and topics, and wh
 POST course/go {"course": "ckad", "step": "…"}    replaces this cluster with that of another step
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The rule for "Done". web/page/site/done.js has the same rule, and tests/js/done.json the cases of both."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The scripts of a task in another tool's format run in the command line's process
 results.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Replaces a profile's cluster with that of an exercise, keeping the port and the certificates."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Counts the hints that a student has used, on the command line and in the dashboard (HOME/PROFILE/hints)."""
 
-from __future__ import annotations
-
 from kubesim.serve.profiles.profile import Profile
 
 PROFILE = "exercise"  # The default profile of `kubesim exercise` and `kubesim course`.

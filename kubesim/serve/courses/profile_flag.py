@@ -4,8 +4,6 @@
 because importing all commands would take longer than printing a hint.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from functools import cache

@@ -7,8 +7,6 @@ course_port.txt               the port that `course open` prefers
 course_directory.txt          the directory of the current course, if it is a teacher's
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The environment of an exercise's scripts in a profile's cluster; see `kubesim.lessons.exercise.script`."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Loads the files of a course's step in a process that cannot ask for consent. They may have changed at any time."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

@@ -6,8 +6,6 @@
 Only the command line runs scripts. The service reads their results for the dashboard.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

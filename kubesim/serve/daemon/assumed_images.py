@@ -3,8 +3,6 @@
 kubesim sees neither `docker build` nor `docker push`, so a step that needs a missing image would go wrong silently.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

@@ -8,8 +8,6 @@ Every command is answered at answers/ID. Commands are off unless the cluster was
 KUBESIM_MQTT_TOKEN set, each must include it as `token`, since a classroom's broker often has no authentication.
 """
 
-from __future__ import annotations
-
 import hmac
 import os
 from collections.abc import Awaitable, Callable, Mapping

@@ -1,7 +1,5 @@
 """Rewrites a profile's checkpoint while the cluster runs, and removes the files of release 0.3.0 that it replaces."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

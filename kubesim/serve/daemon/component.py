@@ -4,8 +4,6 @@ If the API server goes down, the component retries with backoff, like the real o
 a bug in kubesim is restarted after a backoff.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections.abc import Awaitable, Callable

@@ -7,8 +7,6 @@ extension points, individual controllers and client requests. All attempts are c
 gated Pods as unschedulable.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import accumulate

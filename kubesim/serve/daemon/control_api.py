@@ -6,8 +6,6 @@ Only members of system:masters are authorized, and `kubesim.serve.daemon.https_s
 exercises and simulated shells. Only `step` and `skip` need virtual time, so the API works while the clock is paused.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable, Mapping
 from functools import cached_property

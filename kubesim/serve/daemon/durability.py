@@ -4,8 +4,6 @@ The write itself is applied at once, so the simulation never waits for the disk.
 sync, but they are in the same log, so a user's write makes all earlier ones durable too. See docs/adr/0012.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable

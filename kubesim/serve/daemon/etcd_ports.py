@@ -4,8 +4,6 @@ It contains all Secrets, but unlike kubeadm's etcd it requires no client certifi
 inspected. So it listens on loopback only, only if the user enables it, and refuses other users of the machine.
 """
 
-from __future__ import annotations
-
 from kubesim.etcd.balancer import Balancer, Etcd
 from kubesim.etcd.grpc.served_member import MemberGroup, Peer, ServedMember
 from kubesim.etcd.grpc.server import LOOPBACK, EtcdServer, Sync

@@ -11,8 +11,6 @@ leaves room for more of the other history.
 Upstream: k8s.io/apiserver/pkg/storage/etcd3/compact.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import itertools

@@ -6,8 +6,6 @@ approval covers one webhook of one object exactly as the operator left it. It is
 no API request can change it. See docs/adr/0024.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Callable, Iterator

@@ -13,8 +13,6 @@ written back unchanged.
 Upstream: the headers of k8s.io/cli-runtime/pkg/genericclioptions/command_headers.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 import socket

@@ -4,8 +4,6 @@ The kubelet is the user `system:node:NAME`, so the Node authorizer applies to it
 the cluster's CA, and it delegates authorization to the API server. Upstream: cmd/kubeadm/app/phases/kubelet.
 """
 
-from __future__ import annotations
-
 import shlex
 from contextlib import suppress
 from pathlib import Path

@@ -5,8 +5,6 @@ Only v5 of the WebSocket protocol can, and container runtimes use v4. Without th
 k8s.io/apiserver/pkg/util/proxy/streamtranslator.go, k8s.io/client-go/tools/remotecommand/v4.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 Scheduling attempts are too numerous and appear only in the trace. The log starts over when it reaches its size limit.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

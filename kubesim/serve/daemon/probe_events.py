@@ -3,8 +3,6 @@
 It replaces the API server's warning, which fails a real `kubectl --warnings-as-errors`. Upstream has no counterpart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable
 
 from kubesim.api.meta import field

@@ -1,7 +1,5 @@
 """Reports boot progress (the number of Ready nodes), and checks that CoreDNS and the API server are ready."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Callable, Iterator

@@ -5,8 +5,6 @@ cannot redirect the API server. The kubelet must present the certificate that wa
 pkg/kubelet/client, pkg/kubelet/server/server.go. Left out: proxies to Pods and Services on such nodes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 

@@ -1,7 +1,5 @@
 """The state of a cluster that stores its objects in an external etcd (`--etcd-servers`) instead of its profile."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from datetime import datetime

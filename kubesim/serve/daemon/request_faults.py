@@ -6,8 +6,6 @@ A request fault applies to the next matching requests. GET returns how often eac
 can verify it; DELETE removes all faults. Only members of system:masters are authorized.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 from typing import Annotated, Literal, NoReturn

@@ -1,7 +1,5 @@
 """The messages of `kubesim start` about what a restart could not restore, and about what is still stopped."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.cluster import SimCluster

@@ -9,8 +9,6 @@ Left out: key usages other than `digital signature`, and the extended ones that 
 Upstream: --service-account-signing-key-file, --cluster-signing-{cert,key}-file; pkg/controller/certificates/authority.
 """
 
-from __future__ import annotations
-
 import hashlib
 from contextlib import suppress
 from datetime import timedelta

@@ -5,8 +5,6 @@ acknowledged write even after a crash. Version 0.1.0 wrote a single file, `state
 is no newer state, and is kept until the next clean stop.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.cluster import SimCluster

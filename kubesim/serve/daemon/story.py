@@ -3,8 +3,6 @@
 `stop` discards etcd's history, but a class needs the narration again after a break.
 """
 
-from __future__ import annotations
-
 from typing import TypeGuard
 
 from kubesim.api import json_codec

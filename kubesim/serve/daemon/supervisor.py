@@ -5,8 +5,6 @@ starts at 10 seconds, doubles up to five minutes, and resets after ten minutes w
 kubelet itself.) Tests and scenarios have no supervisor: the first failure ends the run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import traceback
 from contextvars import Context

@@ -4,8 +4,6 @@ This is used to replay recordings with the real kubectl. The cluster runs on the
 while a client is connected. The certificates are stored in the caller's directory and can be reused for later clusters.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """The libraries of the workspace: CodeMirror for the editor, and xterm.js for the terminal (ADR 33)."""
 
-from __future__ import annotations
-
 from threading import Thread
 
 from kubesim.serve.pinned_packages import Files, SiteError, npm_package

@@ -5,8 +5,6 @@ All pages read from that one buffer; a page that falls too far behind reloads th
 watched while a page follows a figure, or has polled within the last 30 seconds.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 

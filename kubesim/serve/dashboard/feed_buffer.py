@@ -5,8 +5,6 @@ buffer drops its oldest row, it applies that row to the initial state. So the in
 always add up to the current state.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from itertools import islice
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Converts a cluster's writes, trace records and decisions into the rows of the dashboard's feed."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable
 from operator import attrgetter

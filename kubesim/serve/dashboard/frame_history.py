@@ -1,7 +1,5 @@
 """The earlier frames of a live figure, in bounded memory."""
 
-from __future__ import annotations
-
 import zlib
 from bisect import bisect_right
 from collections.abc import Collection

@@ -4,8 +4,6 @@ The command gets a URL with a single-use token, which the browser exchanges for 
 another port of this machine counts as the same site, so the Host, Origin and Sec-Fetch-Site headers are checked too.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Iterable, Mapping
 

@@ -1,7 +1,5 @@
 """One figure of a running cluster: the same builder as for a lesson, and the frames of what has happened lately."""
 
-from __future__ import annotations
-
 from collections import deque
 
 import msgspec

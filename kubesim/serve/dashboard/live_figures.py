@@ -1,7 +1,5 @@
 """Feeds the figures that pages show with what happens in a running cluster, and sends each page its new frames."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from operator import itemgetter
 

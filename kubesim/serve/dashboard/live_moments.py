@@ -1,7 +1,5 @@
 """Converts the present and the stored history of a running cluster into the moments that figures observe."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from http import HTTPStatus
 from operator import itemgetter

@@ -1,7 +1,5 @@
 """Answers `do/past`: the frame of a live figure at an earlier position."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from operator import attrgetter
 from typing import Annotated

@@ -12,8 +12,6 @@
 Browsers do not trust the API server's certificate, so the dashboard has a separate port, opened on first use.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import closing, suppress

@@ -14,8 +14,6 @@ The shell is simulated and its files are in memory, so a page gets no more than 
 commands that ask this cluster, with no option that names a file, a program or another profile.
 """
 
-from __future__ import annotations
-
 import codecs
 import json
 from base64 import b64decode, b64encode

@@ -3,8 +3,6 @@
 More watches would change the cluster's timing whenever a page is open.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec.structs import replace

@@ -3,8 +3,6 @@
 Only the process that listens can choose it: another cluster may take a port that was free a moment earlier.
 """
 
-from __future__ import annotations
-
 import socket
 
 from kubesim.serve.errors import ServiceError

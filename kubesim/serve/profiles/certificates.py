@@ -7,8 +7,6 @@ generate. Later starts reuse the certificates until they are about to expire, so
 Left out: separate CAs for the front proxy, etcd and the kubelets. Upstream: cmd/kubeadm/app/phases/certs.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from ipaddress import ip_address
 from pathlib import Path

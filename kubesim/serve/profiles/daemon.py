@@ -4,8 +4,6 @@ The process inherits the profile's lock, so two cannot start at once. It reports
 serving. In parallel, the command that started it generates the certificates.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """kubesim's data directory and a student's progress."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

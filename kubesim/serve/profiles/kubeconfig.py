@@ -9,8 +9,6 @@ file is replaced atomically, and always in UTF-8. Left out: a file with several 
 Upstream: k8s.io/client-go/tools/clientcmd/{config,loader}.go.
 """
 
-from __future__ import annotations
-
 import base64
 import os
 import re

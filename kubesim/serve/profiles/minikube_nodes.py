@@ -4,8 +4,6 @@ The first node is named after the profile and has the control-plane role, withou
 NAME-m03 and so on.
 """
 
-from __future__ import annotations
-
 import re
 
 SHORT_NAME = re.compile(r"m\d{2,}")

@@ -1,7 +1,5 @@
 """The port that the API server prefers in the environment of `kubesim minikube-env`."""
 
-from __future__ import annotations
-
 from kubesim.system.sockets import is_port_free
 
 HOST = "127.0.0.1"

@@ -1,7 +1,5 @@
 """A student's results within steps, such as the completed levels of a drill. results.jsonl has a line for each."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from pathlib import Path

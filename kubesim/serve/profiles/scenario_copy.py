@@ -3,8 +3,6 @@
 Each file has its original path below the copy's directory, so a reference such as `../app.yaml` still resolves.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterable, Iterator

@@ -3,8 +3,6 @@
 A home directory is the result of `PageTerminal.save`. That of the current cluster is in its checkpoint.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 from itertools import count
 from pathlib import Path

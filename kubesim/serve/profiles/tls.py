@@ -1,7 +1,5 @@
 """The TLS context of a served cluster, from the files that `certificates` writes. It does not import `cryptography`."""
 
-from __future__ import annotations
-
 import hashlib
 import ssl
 from pathlib import Path

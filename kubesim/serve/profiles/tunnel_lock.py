@@ -1,7 +1,5 @@
 """Tells other commands that `kubesim tunnel` is running. The lock ends with its process, also if that is killed."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

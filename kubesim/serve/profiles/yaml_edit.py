@@ -5,8 +5,6 @@ only three operations: setting a top-level key; adding, replacing or removing an
 scalar.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from contextlib import suppress

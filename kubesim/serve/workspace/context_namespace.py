@@ -1,7 +1,5 @@
 """Makes the kubesim commands in a simulated shell use the namespace of that shell's kubectl."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.kubectl.errors import KubectlError

@@ -1,7 +1,5 @@
 """The text beside a live cluster: the instructions of the sandbox, or the notes of a lesson."""
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 from kubesim.serve.daemon.description import Description
 from kubesim.serve.workspace.lesson_text import lesson_text

@@ -1,7 +1,5 @@
 """A lesson's text for the workspace, whose reader has neither the lesson's directory nor `kubesim run`."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from pathlib import Path

@@ -3,8 +3,6 @@
 A note is printed before the next prompt. It is not part of a command's output, so no pipe or file receives it.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterable, Sequence

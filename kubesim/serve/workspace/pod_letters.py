@@ -1,7 +1,5 @@
 """Replaces the letters with which the figure labels Pods by their names, in the commands of the page's terminal."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from itertools import takewhile
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 It does not query the cluster, so typing adds nothing to the journal. `kubectl apply` reports the remaining errors.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from difflib import get_close_matches

@@ -1,7 +1,5 @@
 """The student's shell in the workspace, with its network and its editor. All of them are simulated."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 

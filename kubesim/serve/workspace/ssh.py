@@ -1,7 +1,5 @@
 """`kubesim ssh` in a page's terminal, which runs in the same process as the cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.errors import ApiError

@@ -1,7 +1,5 @@
 """Separates the node from the command in the arguments of `kubesim ssh`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from difflib import get_close_matches

@@ -1,7 +1,5 @@
 """What the instructions suggest after "Try it yourself": commands that fit the cluster, and repairs of its faults."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.addons.catalogue import SYSTEM_NAMESPACES

@@ -1,7 +1,5 @@
 """The run of an experiment that a link names: checks its settings, and records it for "Watch this run"."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import NamedTuple

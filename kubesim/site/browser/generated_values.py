@@ -4,8 +4,6 @@ That happens when another build of kubesim has recorded the journal. A journal h
 terminal showed, so the Pod that the student meant is inferred: one of the same workload (ADR 27).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import partial

@@ -5,8 +5,6 @@ logs, history and running commands; so does a teacher's `kubesim run`. If the re
 kubesim reaches a different state, the cluster restarts from a snapshot and the journal begins a new segment.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 import msgspec

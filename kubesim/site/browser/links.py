@@ -3,8 +3,6 @@
 Paths are relative to the directory above. For a step of a course, a link also has the course's files that it reads.
 """
 
-from __future__ import annotations
-
 import re
 import zlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode

@@ -3,8 +3,6 @@
 The file supplies only inputs. The step, its files and its settings are always those of the page.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from pathlib import Path
 from tempfile import TemporaryDirectory

@@ -1,7 +1,5 @@
 """Decodes a download and replays all its segments, for grading and for the page's "Open". The file is untrusted."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from tempfile import TemporaryDirectory

@@ -4,8 +4,6 @@ web/page/site/worker.js calls `turn` with the page's requests, {"number", "path"
 timer is due. Read-only requests are answered here; all others become journal inputs (`TabCluster.take`).
 """
 
-from __future__ import annotations
-
 import gc
 from base64 import b64encode
 from collections.abc import Callable

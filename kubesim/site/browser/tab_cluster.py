@@ -4,8 +4,6 @@ It is a served cluster without the HTTP server: it has the same settings, contro
 dates and seed of `kubesim run`, so a live lesson continues exactly like its recording.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Iterable

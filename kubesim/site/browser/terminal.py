@@ -1,7 +1,5 @@
 """The student's tools in the browser version: the terminal with its shell, the editor's files and `kubesim`."""
 
-from __future__ import annotations
-
 import codecs
 from collections import deque
 from collections.abc import Awaitable, Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The parts of a site that are slow to build: the Python bundle, recordings and previews. Each is cached separately."""
 
-from __future__ import annotations
-
 import json
 import lzma
 import os

@@ -5,8 +5,6 @@ in Node.js and ships the modules that it imports as bytecode, the rest as source
 part's path and length, followed by the parts (web/page/site/python.js reads it).
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import re

@@ -1,7 +1,5 @@
 """The data of a drill's page, with the answers of all rounds; see `Drill` in page/site/drill_level.js."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

@@ -1,7 +1,5 @@
 """Computes the outcomes of an experiment in worker processes, through the cache, and creates the data of its page."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -22,8 +22,6 @@
 The two large files are compressed with xz and unpacked by the page, since a plain server compresses nothing.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

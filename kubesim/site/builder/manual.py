@@ -3,8 +3,6 @@
 python -m kubesim.site.builder.manual SITE    # writes only SITE/manual/
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

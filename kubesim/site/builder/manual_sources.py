@@ -4,8 +4,6 @@ The pages are CommonMark. Zensical's dialect reads nested lists and table cells 
 and code blocks as Markdown, and the other blocks as HTML.
 """
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Collection, Iterator, Mapping
 from html import escape

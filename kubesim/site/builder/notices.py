@@ -1,7 +1,5 @@
 """The license notices of everything that a published site redistributes."""
 
-from __future__ import annotations
-
 import json
 import re
 from importlib import metadata

@@ -1,7 +1,5 @@
 """The files of a site that need neither Node.js nor the network. `kubesim course open` serves them, too."""
 
-from __future__ import annotations
-
 import json
 from html import escape
 from io import BytesIO

@@ -3,8 +3,6 @@
 The build opens the same tab as the browser will, so the running cluster begins exactly as its preview shows it.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from pathlib import Path
 from tempfile import TemporaryDirectory

@@ -4,8 +4,6 @@ A combination is recorded before its outcome is needed, and the recorded run als
 simulates it only once. The solutions of a large experiment are the exception: only their outcomes identify them.
 """
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Collection
 from typing import NamedTuple

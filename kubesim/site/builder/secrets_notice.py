@@ -1,7 +1,5 @@
 """Warns that a link or a site contains the values of a Secret."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any

@@ -3,8 +3,6 @@
 They are validated and run as a copy of the published files, so the build sees exactly what a student's browser gets.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

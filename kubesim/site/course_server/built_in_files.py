@@ -1,7 +1,5 @@
 """The slow files that depend only on kubesim, such as a level of a built-in drill. They are kept in the cache."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import Executor, Future
 from functools import partial

@@ -1,7 +1,5 @@
 """The one cluster of the pages: which step it runs, when it may be replaced, and the way to its dashboard."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from hashlib import sha256
 from http.client import HTTPConnection, HTTPResponse

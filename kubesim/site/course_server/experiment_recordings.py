@@ -1,7 +1,5 @@
 """The recordings for "Watch this run". Each is created in another process when it is requested."""
 
-from __future__ import annotations
-
 import re
 from concurrent.futures import Executor, Future
 from threading import Lock

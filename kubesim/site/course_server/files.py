@@ -1,7 +1,5 @@
 """The static files of the pages. A lesson or an experiment runs in another process when it is first requested."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from concurrent.futures import Executor

@@ -1,7 +1,5 @@
 """The recordings of lessons and of a teacher's drills. Another process creates those that are not in the cache."""
 
-from __future__ import annotations
-
 from concurrent.futures import Executor, Future
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """Renders the manual for `kubesim course open`, as the trees that page/shared/prose.js turns into elements."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from collections.abc import Collection, Mapping

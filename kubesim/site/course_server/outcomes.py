@@ -1,7 +1,5 @@
 """Computes the outcomes of experiments when a page requests them, and prepares those that it may request next."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from concurrent.futures import Future
 from threading import Condition, Thread

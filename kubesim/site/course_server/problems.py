@@ -1,7 +1,5 @@
 """The errors and warnings of a teacher's course as a page shows them: the place, the message and the lines there."""
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

@@ -11,8 +11,6 @@ GET  /cluster          redirects to the page of the running cluster
 *    /cluster/ID/…     the dashboard of that cluster, whose buttons for other steps lead to their pages
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from concurrent.futures import BrokenExecutor

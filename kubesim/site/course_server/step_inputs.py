@@ -1,7 +1,5 @@
 """Decides what the cache entry of a teacher's step depends on, and whether its run may be stored."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

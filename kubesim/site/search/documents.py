@@ -1,7 +1,5 @@
 """Lists what a search can find: the sections of the manual, the terms of the glossary, and steps."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Weighs each term of each document with BM25F, so that a search only has to add up weights."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter, defaultdict
 from collections.abc import Mapping

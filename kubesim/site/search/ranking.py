@@ -1,7 +1,5 @@
 """Finds the best results of a query. web/page/site/search_ranking.js does the same, and a test compares the two."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 

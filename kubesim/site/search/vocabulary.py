@@ -1,7 +1,5 @@
 """What the search knows about English words beyond their stems."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from kubesim.site.search.words import stems_of

@@ -1,7 +1,5 @@
 """Reduces text to the terms of the search index. The index passes these rules on to JavaScript."""
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from itertools import pairwise

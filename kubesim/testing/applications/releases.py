@@ -1,7 +1,5 @@
 """Tests a release of an application: alone, or in comparison with the previous release and as an upgrade from it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 

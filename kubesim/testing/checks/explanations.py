@@ -4,8 +4,6 @@ The second check reads the sentences of an answer, as a user does, and looks for
 Neither check covers the connections that `why` inspects, which only a running cluster has.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from io import BytesIO

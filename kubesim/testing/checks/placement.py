@@ -5,8 +5,6 @@ taints, cordons, nodeSelector, required node affinity, host ports, required Pod 
 topologySpreadConstraints with DoNotSchedule. Left out: volumes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction

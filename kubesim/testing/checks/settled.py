@@ -3,8 +3,6 @@
 They are checked at the end of a run or after `settle`, and compare etcd's history with what the watchers received.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubesim.api.conditions import condition

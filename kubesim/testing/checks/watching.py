@@ -3,8 +3,6 @@
 They use only what any client can see, so they also apply to a recording of a real cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Protocol
 

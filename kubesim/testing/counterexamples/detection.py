@@ -1,7 +1,5 @@
 """Detects Hypothesis' final run of a failing example. Only that is recorded, so a search is no slower."""
 
-from __future__ import annotations
-
 import sys
 from typing import TYPE_CHECKING
 

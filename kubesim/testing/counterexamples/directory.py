@@ -1,7 +1,5 @@
 """The directory of a counterexample. Each belongs to one test, whose next failure replaces its files."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Mapping
 from pathlib import Path

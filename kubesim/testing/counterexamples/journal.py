@@ -1,7 +1,5 @@
 """Writes down a test's kubectl commands, installations, faults and registry changes as the steps of a scenario."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import math

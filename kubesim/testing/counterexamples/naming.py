@@ -1,7 +1,5 @@
 """Names the property that a test found broken, the test, and the directory of its counterexample."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import re

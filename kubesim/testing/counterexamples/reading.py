@@ -3,8 +3,6 @@
 The test gets the cluster's own objects. Proxies would see every access, but could change what the test does.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

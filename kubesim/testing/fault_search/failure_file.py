@@ -4,8 +4,6 @@
 searches only if the replay passes.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import textwrap

@@ -1,7 +1,5 @@
 """The failed runs of a search: which of them show the same bug, and which show a known bug of a framework."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from importlib.metadata import version

@@ -1,7 +1,5 @@
 """The default life cycle, for a test that creates nothing: create two objects of each custom kind and scale one up."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The test that `kubesim test operator` runs: the command's options as the arguments of a search."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial, reduce
 from importlib.util import find_spec

@@ -4,8 +4,6 @@ A transport between the operator and the API server (`SimCluster.between`) does 
 Leases and kopf's peering objects are not counted.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable, Iterator, Sequence

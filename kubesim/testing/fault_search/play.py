@@ -6,8 +6,6 @@ life cycle. The operator has `PATIENCE_SECONDS` to converge, so one that retries
 minutes passes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections import Counter

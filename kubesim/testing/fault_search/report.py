@@ -1,7 +1,5 @@
 """The text that reports the findings of a search. It also writes their failure files."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Sequence
 from pathlib import Path

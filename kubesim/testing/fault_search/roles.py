@@ -1,7 +1,5 @@
 """Reads an operator's RBAC rules from its manifests."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubesim.api.meta import field

@@ -6,8 +6,6 @@ two seeds are ignored in that comparison. Each distinct failure is shrunk to the
 This module needs no test framework. `kubesim.testing.fault_search.report` turns the findings into text.
 """
 
-from __future__ import annotations
-
 import gc
 import re
 import sys

@@ -4,8 +4,6 @@ Workers run faults of the plan ahead of time, and only report that a run passed.
 order of the plan and executes every other run itself, so failures, shrinking and limits are those of one process.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import sys

@@ -1,7 +1,5 @@
 """The smaller variants of a failed run, which a search tries in order to report the shortest one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

@@ -4,8 +4,6 @@
 machine. Neither is a security boundary: they recognize what ordinary tests do.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import os

@@ -4,8 +4,6 @@ The decorated test is an ordinary function, for any test framework. It runs once
 or ordering after another; see `kubesim.testing.faults` and docs/testing.md.
 """
 
-from __future__ import annotations
-
 import inspect
 import os
 import pickle

@@ -1,7 +1,5 @@
 """The faults in what an operator receives: late, repeated and missed watch events, and uneven request latency."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Executes the runs of a search in a worker process, and checks that the test behaves there as in its own process."""
 
-from __future__ import annotations
-
 import gc
 import io
 import os

@@ -1,7 +1,5 @@
 """Follows the output of an operator that runs as a child process, and keeps its last lines for error messages."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections import deque

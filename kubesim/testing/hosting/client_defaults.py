@@ -1,7 +1,5 @@
 """Gives each running program its own default configuration of the official clients, as in a separate process."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

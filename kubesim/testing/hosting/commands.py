@@ -1,7 +1,5 @@
 """Parses and checks the command of an operator, for Python programs and child processes alike."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence

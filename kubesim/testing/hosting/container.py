@@ -7,8 +7,6 @@ patches standard library functions while a container runs; code outside the cont
 It is not a sandbox: all other files and addresses are those of your machine.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging

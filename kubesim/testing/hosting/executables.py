@@ -4,8 +4,6 @@ Use `simulate(operator="bin/manager --leader-elect")` or `cluster.add("mine", ex
 checks the command and decides between virtual and paced time; `external_program` runs it.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Collection, Mapping, Sequence

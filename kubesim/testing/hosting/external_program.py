@@ -4,8 +4,6 @@ Each start gets a new port, a new home directory and a kubeconfig for only that 
 not inherit the user's environment, so it finds neither the user's kubeconfig nor cloud credentials by default.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """The consequences of running a Python operator in kubesim's interpreter: its packages, and its loaded modules."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -5,8 +5,6 @@ and the cluster are both idle, one of them passes, in a fixed order. So the resu
 system schedules the two processes. When nothing waits, time advances to the next timer of either.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Awaitable, Callable, Sequence

@@ -7,8 +7,6 @@ memory. When it exits it is restarted, as by a kubelet: exiting is a valid way t
 Its output, exits and restarts are recorded in the trace.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import logging

@@ -1,7 +1,5 @@
 """Serves the API over HTTP to an operator in a `Container`, using socket pairs and virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Reads the manifests of the admission and conversion webhooks that an operator serves itself."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple

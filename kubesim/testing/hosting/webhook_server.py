@@ -3,8 +3,6 @@
 Each start gets a new CA, so a review is never sent to another process that listens on the port.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

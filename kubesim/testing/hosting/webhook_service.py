@@ -4,8 +4,6 @@ The webhook configurations are installed unchanged. Each of their addresses beco
 network, which forwards a call to a replica of the operator that is running.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -6,8 +6,6 @@ The names make stored choices readable without the search that found them. The r
 Hypothesis, which then asks kubesim for the other numbers.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Sequence
 

@@ -5,8 +5,6 @@ They are ordinary faults, so a saved scenario has the same timing. Longer waits 
 properties of the form "not yet".
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from contextlib import contextmanager

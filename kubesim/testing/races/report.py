@@ -1,7 +1,5 @@
 """Says in a failure which messages were late, and whether the test may only have waited too briefly."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from traceback import walk_tb

@@ -1,7 +1,5 @@
 """What can be late in a test, and the timings with which it is tried."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from contextvars import ContextVar
 from typing import TYPE_CHECKING

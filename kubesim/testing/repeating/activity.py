@@ -1,7 +1,5 @@
 """Follows what a cluster does during a run, to tell whether the run's result can be due to its speed."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import re

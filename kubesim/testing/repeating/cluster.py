@@ -1,7 +1,5 @@
 """The `cluster` of a repeated test: the part of SimCluster that a real cluster can offer."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Records the examples of a search, and runs one again without searching."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Callable, Iterator, Mapping

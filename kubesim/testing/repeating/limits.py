@@ -3,8 +3,6 @@
 A test is a program, and can act differently in every run. So each action is checked when it happens, on both sides.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

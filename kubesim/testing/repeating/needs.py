@@ -1,7 +1,5 @@
 """Collects what the simulated runs of an example need from a real cluster, and plans a real run as a replay."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

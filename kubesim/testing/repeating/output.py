@@ -1,7 +1,5 @@
 """A pytest plugin that prints the progress of real runs, and keeps a closed pipe or terminal from aborting a hook."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from functools import wraps

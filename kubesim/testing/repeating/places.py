@@ -1,7 +1,5 @@
 """Finds the lines of the user's code in a stack."""
 
-from __future__ import annotations
-
 import inspect
 import os
 import sys

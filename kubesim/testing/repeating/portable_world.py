@@ -1,7 +1,5 @@
 """What the simulated and the real runs of a repeated test have in common: their limits, and how they end."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import suppress

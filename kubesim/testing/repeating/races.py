@@ -3,8 +3,6 @@
 A plain test is not searched for races, and the search of a property may have tried this example with other timings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from itertools import count

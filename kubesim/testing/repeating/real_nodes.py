@@ -1,7 +1,5 @@
 """Gives simulated nodes the size and the load of the real ones, because both change the scheduler's scores."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 

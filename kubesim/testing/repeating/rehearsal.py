@@ -1,7 +1,5 @@
 """A simulated run of a repeated test. It also finds what the test needs, before a real cluster is used."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Mapping
 from typing import Any, NamedTuple

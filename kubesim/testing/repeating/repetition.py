@@ -1,7 +1,5 @@
 """Repeats one example: with other seeds in kubesim, and then on the real cluster."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Callable, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """A pytest plugin that runs a test again, with new fixtures and another world, and without reporting it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field

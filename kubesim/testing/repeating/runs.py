@@ -1,7 +1,5 @@
 """Turns the error and the world of a repeated run into a `Run`."""
 
-from __future__ import annotations
-
 from traceback import walk_tb
 
 from kubesim.client.observer import Observer

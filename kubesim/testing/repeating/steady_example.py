@@ -1,7 +1,5 @@
 """Searches for an example that fails with most seeds. The smallest failing example often depends on a tie."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """Decides what a few real runs show. One failure proves that a failure is possible; passes prove little."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from enum import Enum

@@ -1,7 +1,5 @@
 """Which objects a real run sees. The simulated runs must see the same, or the two sides would differ."""
 
-from __future__ import annotations
-
 from msgspec.structs import replace
 
 from kubesim.api import json_codec

@@ -1,7 +1,5 @@
 """The results of what-if questions: which Pods moved where, which could not, and why."""
 
-from __future__ import annotations
-
 import msgspec
 
 from kubesim.testing.applications.model.disruptions import Blocked

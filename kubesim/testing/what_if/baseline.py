@@ -1,7 +1,5 @@
 """Checks the cluster before the change: a result says nothing about an application that was not running."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

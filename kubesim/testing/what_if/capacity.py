@@ -6,8 +6,6 @@ their priority.
 Upstream: sigs.k8s.io/cluster-capacity.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Says why the Pods of a copy are not ready, with the root cause that `kubesim why` finds."""
 
-from __future__ import annotations
-
 import re
 from functools import cached_property
 

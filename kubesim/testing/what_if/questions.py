@@ -1,7 +1,5 @@
 """What-if questions about existing workloads: a node is drained or fails, or a workload is scaled."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from itertools import islice

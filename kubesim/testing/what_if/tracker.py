@@ -1,7 +1,5 @@
 """Compares the Pods before and after a change, and matches each replacement with the Pod that it replaces."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

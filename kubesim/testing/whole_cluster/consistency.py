@@ -1,7 +1,5 @@
 """Checks that the API behaves like one register, with a counter in a ConfigMap."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from contextlib import suppress

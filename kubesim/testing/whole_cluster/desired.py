@@ -1,7 +1,5 @@
 """What the spec of an object asks for."""
 
-from __future__ import annotations
-
 from kubesim.testing.checks.placement import matches_node, tolerates
 from kubesim.testing.whole_cluster.state import ApiObject, State
 

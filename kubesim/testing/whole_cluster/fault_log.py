@@ -1,7 +1,5 @@
 """The faults of a run so far. Properties need them to tell a wrong decision from one based on a stale cache."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection
 from dataclasses import dataclass

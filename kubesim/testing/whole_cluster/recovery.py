@@ -1,7 +1,5 @@
 """Waits for a cluster to recover, and fails the run if it does not."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from kubesim.flags.delays import extra_delays

@@ -1,7 +1,5 @@
 """The commands with which an administrator ends the waits that real Kubernetes does not end by itself."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from ipaddress import ip_address, ip_network
 

@@ -1,7 +1,5 @@
 """The objects in etcd at one revision, in a form that makes properties short."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reads every write from etcd's history. Unlike a watch, this misses nothing during a fault, and sends no request."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

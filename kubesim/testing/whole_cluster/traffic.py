@@ -1,7 +1,5 @@
 """Properties of the traffic to Services. These probes change no object."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Iterator
 

@@ -1,7 +1,5 @@
 """A failed attempt with its time, and the cause that was found for it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Explains a connection that failed at a Service, on its route or at a Pod."""
 
-from __future__ import annotations
-
 from kubesim.api.attempts import LISTENS_ON, QUEUE_FULL, STILL_STARTING
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import field

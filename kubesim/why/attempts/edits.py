@@ -1,7 +1,5 @@
 """Finds the Ingress or the Service on the route of a failed attempt that was edited, created or deleted since."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.stored import Stored

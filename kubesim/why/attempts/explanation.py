@@ -1,7 +1,5 @@
 """Words a failed attempt and its cause."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Explains what the Ingress controller did with a request."""
 
-from __future__ import annotations
-
 from kubesim.addons.ingress_routes import matches_host
 from kubesim.api.attempts import Attempt
 from kubesim.api.meta import field

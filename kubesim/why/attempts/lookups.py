@@ -1,7 +1,5 @@
 """Explains a name that the DNS server does not know."""
 
-from __future__ import annotations
-
 from kubesim.api.attempts import NO_ADDRESS, Attempt
 from kubesim.api.conditions import is_ready
 from kubesim.api.meta import controller_of, field

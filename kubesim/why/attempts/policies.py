@@ -1,7 +1,5 @@
 """Explains a connection that NetworkPolicies dropped, by comparing it with each of their rules."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Finds the latest failed attempt that involves an object, and places it among the object's reasons."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import islice

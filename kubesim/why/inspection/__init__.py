@@ -4,8 +4,6 @@ Even a traced packet waits on a slow link, draws a random number on a lossy one,
 `endpoints.py` and `infrastructure.py` only read the state of the containers and of CoreDNS.
 """
 
-from __future__ import annotations
-
 from kubesim.api.conditions import is_active
 from kubesim.api.resources import PODS, SERVICES
 from kubesim.api.services import NODE_LEASE_NAMESPACE

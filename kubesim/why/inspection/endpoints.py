@@ -1,7 +1,5 @@
 """Compares the endpoints of each Service, and the routes of each Ingress, with the programs in their Pods."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Inspects what all Pods depend on: CoreDNS and the control plane."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.addons.dns.resolver import ClusterResolver

@@ -1,7 +1,5 @@
 """The remedy for a Service whose targetPort is open in some of its Pods. Another targetPort would break those."""
 
-from __future__ import annotations
-
 from kubesim.api.meta import controller_of
 from kubesim.api.ownership import workload_of
 from kubesim.api.services import selector_of

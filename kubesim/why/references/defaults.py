@@ -1,7 +1,5 @@
 """Reports that the request or limit which troubles a Pod came from a default, and not from the user's manifest."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The fields that name another object, and the keys that they read from a ConfigMap or a Secret."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Checks the references of all objects in a namespace, also of those whose status reports no error."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.conditions import is_active

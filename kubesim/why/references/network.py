@@ -1,7 +1,5 @@
 """The selectors and ports of Services, Ingresses, NetworkPolicies and probes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubesim.api.meta import field

@@ -4,8 +4,6 @@ The explanation uses the roles and bindings as they are at the time of the quest
 request, and only to the user who sent it.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """What a Pod requires of its node: labels, topology keys, other Pods, and taints that it tolerates."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.meta import field

@@ -1,7 +1,5 @@
 """Collects the unresolved references in a chain of reasons, and puts those that explain it first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """A reference that finds nothing, and how to read references from an object."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 

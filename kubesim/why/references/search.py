@@ -3,8 +3,6 @@
 The `find_` functions return "" if the reference resolves, or if the history does not record what it refers to.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 

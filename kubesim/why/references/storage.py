@@ -1,7 +1,5 @@
 """What volumes require: a StorageClass or a matching PersistentVolume for a PVC, and a key for a subPath."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.meta import field

@@ -1,7 +1,5 @@
 """CoreDNS in a simulated cluster: DNS queries from Pods over the simulated network."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.addons import Addons

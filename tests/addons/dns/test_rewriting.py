@@ -1,7 +1,5 @@
 """The name rules of the CoreDNS rewrite plugin."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.containers.corefile import rewritten, rule_of

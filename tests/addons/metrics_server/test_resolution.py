@@ -1,7 +1,5 @@
 """metrics-server averages CPU usage over its resolution, and reports that window."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

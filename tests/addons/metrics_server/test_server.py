@@ -1,7 +1,5 @@
 """metrics-server selects objects and writes quantities as Kubernetes does."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.errors import BadRequestError

@@ -1,7 +1,5 @@
 """Random objects of every kind, in the form in which Go's JSON encoder writes them."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

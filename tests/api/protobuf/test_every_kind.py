@@ -1,7 +1,5 @@
 """Random objects of every kind through both encodings."""
 
-from __future__ import annotations
-
 import gzip
 from pathlib import Path
 from random import Random

@@ -1,7 +1,5 @@
 """Protobuf bodies, byte by byte."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.protobuf import MAGIC, DecodeError, NoMessageError, decode, encode, watch_frame

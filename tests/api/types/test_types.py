@@ -1,7 +1,5 @@
 """The table of Go's types, checked against itself and against the OpenAPI definitions, which have another source."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Any

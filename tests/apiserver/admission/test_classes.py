@@ -1,7 +1,5 @@
 """Admission plugins for storage, ingress, runtime and priority classes, and the protection of objects in use."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

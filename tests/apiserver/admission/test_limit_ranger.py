@@ -1,7 +1,5 @@
 """LimitRanges: defaults, bounds and validation."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

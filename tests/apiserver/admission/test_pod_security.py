@@ -1,7 +1,5 @@
 """Pod Security Standards, through whole requests."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

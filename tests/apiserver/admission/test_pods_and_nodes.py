@@ -1,7 +1,5 @@
 """Admission plugins that read a Pod's node: topology labels and resize validation."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.errors import ForbiddenError

@@ -1,7 +1,5 @@
 """Validating and mutating admission policies."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """ResourceQuotas: what admission charges and rejects, and how quotas are validated."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

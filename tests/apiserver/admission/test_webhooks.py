@@ -1,7 +1,5 @@
 """Admission webhooks, in virtual time: an endpoint of the simulated network answers for each."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import ssl

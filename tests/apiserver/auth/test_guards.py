@@ -1,7 +1,5 @@
 """RBAC privilege escalation prevention, and permissions for approving certificates."""
 
-from __future__ import annotations
-
 import asyncio
 from base64 import b64encode
 from typing import Any

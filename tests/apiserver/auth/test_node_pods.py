@@ -1,7 +1,5 @@
 """The index of Pods by node."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given

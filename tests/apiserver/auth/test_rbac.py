@@ -1,7 +1,5 @@
 """Roles and bindings: which rules apply to a user, and the reason that the authorizer gives."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

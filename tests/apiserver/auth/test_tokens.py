@@ -1,7 +1,5 @@
 """ServiceAccount tokens: their claims, their expiry, and what invalidates them."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """CEL expressions: their values, type-checking errors and runtime errors."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """CRDs for the tests, and an API server that serves them."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

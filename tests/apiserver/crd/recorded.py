@@ -1,7 +1,5 @@
 """Replays the requests of tests/golden/custom-resources.json.gz."""
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import json

@@ -1,7 +1,5 @@
 """Validation rules of custom resources: ratcheting, error paths and cost limits."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

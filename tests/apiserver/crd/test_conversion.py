@@ -1,7 +1,5 @@
 """Custom resources with two versions whose fields differ, converted by a webhook."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Validation of CustomResourceDefinitions."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Callable
 from typing import Any

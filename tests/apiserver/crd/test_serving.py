@@ -1,7 +1,5 @@
 """Custom resources, from creating their CRD to deleting it."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """An API server on a real socket and a paced event loop, with an aiohttp client."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator, Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, asynccontextmanager

@@ -1,7 +1,5 @@
 """The audit log: one line a request."""
 
-from __future__ import annotations
-
 import aiohttp
 
 from kubesim.api import json_codec

@@ -1,7 +1,5 @@
 """Fairness between clients when many of them read large responses."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

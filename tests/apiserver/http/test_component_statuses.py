@@ -1,7 +1,5 @@
 """ComponentStatus: the health of the other control plane components."""
 
-from __future__ import annotations
-
 from typing import Any
 
 STATUSES = "/api/v1/componentstatuses"

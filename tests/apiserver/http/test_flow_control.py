@@ -1,7 +1,5 @@
 """API Priority and Fairness: the classification of requests, and the status of FlowSchemas."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What curl and browsers get: indented JSON, errors in the requested format with all reasons, and ETags."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

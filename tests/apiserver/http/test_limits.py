@@ -1,7 +1,5 @@
 """Limits of the HTTP server: bodies, nesting, invalid selectors and options, and clients that do not read."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import gzip

@@ -1,7 +1,5 @@
 """Lists that clients read page by page."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.errors import ExpiredError

@@ -1,7 +1,5 @@
 """Discovery, OpenAPI, health, version, metrics."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

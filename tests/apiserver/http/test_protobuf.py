@@ -1,7 +1,5 @@
 """A protobuf client, which is the default in Go programs, compared with a JSON client."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

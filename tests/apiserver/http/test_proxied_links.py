@@ -1,7 +1,5 @@
 """Pages that come through the apiserver's proxy."""
 
-from __future__ import annotations
-
 import aiohttp
 import pytest
 

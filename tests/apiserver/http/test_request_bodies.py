@@ -1,7 +1,5 @@
 """How request bodies are decoded, and how their metadata is checked against the URL and the stored object."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator

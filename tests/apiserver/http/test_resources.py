@@ -1,7 +1,5 @@
 """Objects over HTTP: create, read, update, delete, and the error responses."""
 
-from __future__ import annotations
-
 import io
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """Every operation in upstream's OpenAPI document for the served API versions reaches a handler."""
 
-from __future__ import annotations
-
 import re
 from importlib.util import find_spec
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tables: what `kubectl get` prints, as pure functions of an object and a moment."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

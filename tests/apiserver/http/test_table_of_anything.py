@@ -1,7 +1,5 @@
 """Any well-typed object can be printed, so that one unusual object cannot break a whole list."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

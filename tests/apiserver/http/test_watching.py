@@ -1,7 +1,5 @@
 """Watches over HTTP: JSON lines, initial events, timeouts, and wall time versus virtual time."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

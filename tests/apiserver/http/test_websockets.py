@@ -1,7 +1,5 @@
 """Sessions, logs and watches over WebSockets, in every sub-protocol that clients speak."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

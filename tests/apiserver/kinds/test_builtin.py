@@ -1,7 +1,5 @@
 """The table of kinds, row by row."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

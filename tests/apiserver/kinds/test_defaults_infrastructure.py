@@ -1,7 +1,5 @@
 """Defaults of infrastructure kinds, and fields that are written even when they are empty."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.resources import (

@@ -1,7 +1,5 @@
 """Fields whose feature gate is off are accepted and dropped."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

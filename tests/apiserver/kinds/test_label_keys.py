@@ -1,7 +1,5 @@
 """matchLabelKeys: a selector that the server completes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

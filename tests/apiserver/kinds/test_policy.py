@@ -1,7 +1,5 @@
 """Validation of PodDisruptionBudgets."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

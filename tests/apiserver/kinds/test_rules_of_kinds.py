@@ -1,7 +1,5 @@
 """Validation of commonly hand-written kinds, with the messages of the real API server."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

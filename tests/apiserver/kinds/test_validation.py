@@ -1,7 +1,5 @@
 """Validation of Services, Ingresses, policies, HPAs, volumes, data and Endpoints."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

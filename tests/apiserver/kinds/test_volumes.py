@@ -1,7 +1,5 @@
 """Which fields of PVCs and PersistentVolumes may change."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

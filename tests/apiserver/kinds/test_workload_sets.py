@@ -1,7 +1,5 @@
 """Validation of StatefulSets, DaemonSets and ControllerRevisions."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.resources import CONTROLLER_REVISIONS, DAEMON_SETS, STATEFUL_SETS

@@ -1,7 +1,5 @@
 """Creates and updates of each kind through the API server: a valid object, and one change to it per row."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The types of custom resources, as server-side apply takes them from a definition's schema."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

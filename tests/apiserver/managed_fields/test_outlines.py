@@ -1,7 +1,5 @@
 """The field set of a create is cached by the outline of the object."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given, settings

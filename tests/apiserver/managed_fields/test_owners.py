@@ -1,7 +1,5 @@
 """managedFields of every write, and server-side apply, through the server."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Changes an object at random places of its schema, and turns the change into the body of each write verb."""
 
-from __future__ import annotations
-
 import copy
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Mutated objects of every kind, sent with every write verb to every subresource, cause no internal error."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

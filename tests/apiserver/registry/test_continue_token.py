@@ -1,7 +1,5 @@
 """Continue tokens."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.apiserver.registry.continue_token import decode_continue, encode_continue

@@ -1,7 +1,5 @@
 """POST: what the server adds, drops and rejects."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

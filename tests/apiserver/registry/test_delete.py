@@ -1,7 +1,5 @@
 """DELETE: immediately, after a grace period, or when the last finalizer is removed."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

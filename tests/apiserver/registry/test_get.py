@@ -1,7 +1,5 @@
 """GET and LIST: selectors, pages, and which revision is shown."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """Lists by an indexed field, as kubelets request them."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.resources import PODS

@@ -1,7 +1,5 @@
 """The three patch types, through the API server."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """PUT: optimistic concurrency, mutable fields, and what counts as a change."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """WATCH: where it begins, what it shows, what it costs, and how it ends."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The ephemeralcontainers and resize subresources: what may change in a running Pod."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

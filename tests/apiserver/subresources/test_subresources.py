@@ -1,7 +1,5 @@
 """The binding, eviction, scale and finalize subresources."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Names, labels, annotations, owners and finalizers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

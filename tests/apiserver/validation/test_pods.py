@@ -1,7 +1,5 @@
 """Pod validation: containers, volumes, probes, environment variables, scheduling, security and warnings."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

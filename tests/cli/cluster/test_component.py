@@ -1,7 +1,5 @@
 """`kubesim component`: what is refused before anything runs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from unittest.mock import Mock
 

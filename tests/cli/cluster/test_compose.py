@@ -1,7 +1,5 @@
 """`kubesim compose convert` from the command line."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from unittest.mock import AsyncMock, Mock
 

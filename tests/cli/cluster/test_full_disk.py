@@ -1,7 +1,5 @@
 """The commands that start a cluster, on a full disk."""
 
-from __future__ import annotations
-
 import os
 
 import pytest

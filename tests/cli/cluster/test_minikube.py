@@ -1,7 +1,5 @@
 """minikube compatibility: its command names and options."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

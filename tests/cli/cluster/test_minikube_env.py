@@ -1,7 +1,5 @@
 """`kubesim minikube-env`, and what `minikube` does differently in that environment."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The defaults of a new cluster from `kubesim start`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

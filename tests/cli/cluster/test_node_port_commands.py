@@ -1,7 +1,5 @@
 """`service` and `ip` for a cluster that keeps its node ports open on 127.0.0.1."""
 
-from __future__ import annotations
-
 import json
 import socket
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Input that `start` and the commands that use the bus reject before they start anything."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The commands that manage the background service, in the cases that need no running service."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -1,7 +1,5 @@
 """Faults for kubesim's timers and rules. Each function returns one that plants the fault with a `MonkeyPatch`."""
 
-from __future__ import annotations
-
 from pkgutil import resolve_name
 
 from kubesim.flags.extra_config import ExtraConfig

@@ -1,7 +1,5 @@
 """Plants faults in kubesim's timers and rules. The comparison with a recorded minikube must report each of them."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 

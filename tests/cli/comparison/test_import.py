@@ -1,7 +1,5 @@
 """`kubesim import`: what it prints and what it refuses."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The placement of Pods on real clusters with three nodes, beside kubesim with and without a fault in its scoring."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`kubesim replay` and `kubesim record`: what is refused before anything is done."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Scenarios without `timing` agree with their real recordings, and differ once kubesim has a planted fault."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`kubesim dashboard`: an address for the browser."""
 
-from __future__ import annotations
-
 import webbrowser
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`kubesim explain-schedule`: of a recording, of a scenario, and what it refuses."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """`kubesim run --report` and `kubesim report`: the report of a run."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

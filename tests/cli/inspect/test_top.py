@@ -1,7 +1,5 @@
 """`kubesim top`, driven by Textual's Pilot. Its data comes from the control endpoint of a cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import subprocess

@@ -1,7 +1,5 @@
 """`kubesim trace-packet` and `kubesim proxy`, in the cases that need no running service."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`kubesim why` and `kubesim narrate`, in the cases that need no running service."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """`kubesim why` on an imported cluster: it explains the real state, and never shows simulated history."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

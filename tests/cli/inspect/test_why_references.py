@@ -1,7 +1,5 @@
 """On an imported cluster, `kubesim why` does not call an object missing whose kind was not imported."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

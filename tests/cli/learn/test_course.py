@@ -1,7 +1,5 @@
 """`kubesim course` and the grouped lists, without a served cluster. tests/e2e runs the courses."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """`kubesim course check` reports every problem of a course with its file and line."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The port of `kubesim course open`, and how the command ends."""
 
-from __future__ import annotations
-
 import signal
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """`kubesim exercise`: the cases that need no cluster."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`kubesim exercise test` passes only with evidence."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A teacher's course in a terminal: its errors, its steps, and a student's progress while the teacher edits it."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`kubesim run`: its output and exit codes."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from typing import Any

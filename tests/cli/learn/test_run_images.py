@@ -1,7 +1,5 @@
 """`kubesim run` with an image that does not exist."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

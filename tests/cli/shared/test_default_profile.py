@@ -1,7 +1,5 @@
 """The profile that is used without -p, under the names kubesim and minikube."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

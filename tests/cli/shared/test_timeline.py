@@ -1,7 +1,5 @@
 """The timeline on a terminal and in a file."""
 
-from __future__ import annotations
-
 import io
 import re
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """A third-party scenario can run Python and read files outside its directory, so the user is asked first."""
 
-from __future__ import annotations
-
 import io
 import json
 import socket

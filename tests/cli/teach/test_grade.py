@@ -1,7 +1,5 @@
 """`kubesim grade`: the cases that need no cluster."""
 
-from __future__ import annotations
-
 import io
 from itertools import chain, repeat
 from pathlib import Path

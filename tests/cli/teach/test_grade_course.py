@@ -1,7 +1,5 @@
 """`kubesim grade` with the directory of a teacher's course."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

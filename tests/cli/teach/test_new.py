@@ -1,7 +1,5 @@
 """`kubesim new`: what it writes works as it is."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

@@ -1,7 +1,5 @@
 """`kubesim new course`, and copies of built-in steps."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from itertools import pairwise

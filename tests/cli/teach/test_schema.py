@@ -1,7 +1,5 @@
 """The JSON schemas that editors use to validate kubesim's files."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

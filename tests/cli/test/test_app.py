@@ -1,7 +1,5 @@
 """`kubesim test app`: its options, its output formats, `--on` and bad input."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree

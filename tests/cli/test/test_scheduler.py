@@ -1,7 +1,5 @@
 """`kubesim scheduler compare`."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """`kubesim what-if`: tables, JSON and refusals."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

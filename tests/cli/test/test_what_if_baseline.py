@@ -1,7 +1,5 @@
 """`kubesim what-if` does not report success for an application that was not running."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """An API server behind a real socket and kubesim's HTTP transport, on one event loop in real time."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which proxy is used to reach a cluster."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.client.kubeconfig import Access, KubeconfigError

@@ -1,7 +1,5 @@
 """HTTPS as configured by a kubeconfig: server verification and client certificates."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The TLS context of a client: trusted CAs and the client certificate."""
 
-from __future__ import annotations
-
 import ssl
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The transport against our own apiserver over a real socket, and against servers that misbehave."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """What a context of a kubeconfig means."""
 
-from __future__ import annotations
-
 import base64
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Exec credential plugins, as managed clusters use them."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Which kubeconfig files are loaded, and how several are merged."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Fakes of the programs that control nodes."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """`kubesim component scheduler` on a cluster that has a scheduler: only one of them may bind Pods."""
 
-from __future__ import annotations
-
 import asyncio
 
 import msgspec

@@ -1,7 +1,5 @@
 """Our components against an API server over HTTP: composition, options and reporting."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable, Coroutine

@@ -1,7 +1,5 @@
 """Faults as commands: what each driver supports, and that the real programs would accept the commands."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """How a run ends after a signal, a closed pipe, or a lost or stalled connection. These tests run in virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 import signal

@@ -1,7 +1,5 @@
 """A scenario is fitted to the nodes that a user's cluster has."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The undo journal, and how a node is restored to its earlier state."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The `minikube start` commands that kubesim prints, and those in the manual."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

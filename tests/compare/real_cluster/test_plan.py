@@ -1,7 +1,5 @@
 """The plan of what a scenario would do to a real cluster."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

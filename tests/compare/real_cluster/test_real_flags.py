@@ -1,7 +1,5 @@
 """The flags of a real cluster, and the command that creates a cluster with those of a scenario."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

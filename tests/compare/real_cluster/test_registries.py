@@ -1,7 +1,5 @@
 """A registry that refuses or cannot be reached gives no verdict. These tests run in virtual time."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from unittest.mock import Mock
 

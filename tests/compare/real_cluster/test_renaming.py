@@ -1,7 +1,5 @@
 """Mapping a scenario's names to those of a real cluster, and the guard that restricts writes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

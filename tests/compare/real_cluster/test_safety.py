@@ -1,7 +1,5 @@
 """Which clusters may be used, and what a replay may change there."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

@@ -1,7 +1,5 @@
 """Drafting a scenario from a recording of what a user did."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

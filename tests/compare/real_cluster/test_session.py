@@ -1,7 +1,5 @@
 """Complete runs on a cluster over HTTP, in this process: actions, cleanup, rejections and messages."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import json

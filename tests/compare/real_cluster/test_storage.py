@@ -1,7 +1,5 @@
 """A replay sees and deletes only its own PersistentVolumes."""
 
-from __future__ import annotations
-
 from unittest.mock import AsyncMock
 
 import pytest

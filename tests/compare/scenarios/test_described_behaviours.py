@@ -1,7 +1,5 @@
 """What depends on a behavior that the real cluster lacks is not comparable. A simulated run replaces that cluster."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api import json_codec

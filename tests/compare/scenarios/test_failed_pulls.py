@@ -1,7 +1,5 @@
 """A comparison with a real cluster that could not pull an image. A simulated run replaces that cluster."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

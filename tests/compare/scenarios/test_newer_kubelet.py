@@ -4,8 +4,6 @@ That kubelet repeats a failed sync after the rest of the back-off, at most 60 s,
 pod_workers.go). A sync reports the status first, so CrashLoopBackOff appears only at the second sync after a crash.
 """
 
-from __future__ import annotations
-
 import gzip
 from bisect import bisect_right
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """The comparison of placement, for recordings that consist only of nodes and bindings."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

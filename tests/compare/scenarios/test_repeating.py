@@ -1,7 +1,5 @@
 """A lesson that differs on a real cluster runs once more. Recordings stand in for the cluster."""
 
-from __future__ import annotations
-
 import gzip
 from contextlib import nullcontext
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The verdict on written recordings without `timing`: slow containers, failed nodes, chance and loops."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

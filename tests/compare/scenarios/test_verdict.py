@@ -1,7 +1,5 @@
 """The verdict on a lesson, for recordings in which only the times and one counter vary."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """The verdict at the edges of an expectation's window, and the waits that excuse a delay."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Pods of agnhost on a cluster of one node."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

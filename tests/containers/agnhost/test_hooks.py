@@ -1,7 +1,5 @@
 """HTTP lifecycle hooks and service account issuer discovery with agnhost."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """mounttest: modes, owners and file systems of volumes, as `ls -l` and `stat` show them too."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

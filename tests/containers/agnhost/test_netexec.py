@@ -1,7 +1,5 @@
 """netexec: a server that reports its hostname and its client, and sends requests to other servers."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Servers and clients of agnhost, over Services and by the tools of its image."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

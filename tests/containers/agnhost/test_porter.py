@@ -1,7 +1,5 @@
 """porter: a page at every port that a variable names."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

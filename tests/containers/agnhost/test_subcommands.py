@@ -1,7 +1,5 @@
 """agnhost as a program: its entry point, its subcommands and their flags."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """webhook: what it admits, refuses and changes."""
 
-from __future__ import annotations
-
 import base64
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """Python programs in containers: their output, exit codes and environment."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """tar in a simulated container: what `kubectl cp` needs."""
 
-from __future__ import annotations
-
 import io
 import tarfile
 from collections.abc import Sequence

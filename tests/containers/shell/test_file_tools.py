@@ -1,7 +1,5 @@
 """ls, stat, chmod, chown, hexdump and other tools that inspect or change files and their metadata."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.containers.environment import ContainerEnvironment, File

@@ -1,7 +1,5 @@
 """The shell of a simulated container."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import pytest

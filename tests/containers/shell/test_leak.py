@@ -1,7 +1,5 @@
 """A script whose memory grows without bound is OOMKilled within minutes, however small each increment is."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.containers.shell.leak import LeakDetector

@@ -1,7 +1,5 @@
 """Patterns, long computations and large data in the shell: the right result or an error, and never a hang."""
 
-from __future__ import annotations
-
 import re
 from fnmatch import fnmatchcase
 from typing import NamedTuple

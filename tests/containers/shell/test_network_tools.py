@@ -1,7 +1,5 @@
 """curl, wget and nc in containers: they use the simulated network and print what the real tools print."""
 
-from __future__ import annotations
-
 import shlex
 
 import pytest

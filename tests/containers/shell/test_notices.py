@@ -1,7 +1,5 @@
 """A stand-in handles the inputs that it lists, and gives a `kubesim:` notice for any other."""
 
-from __future__ import annotations
-
 import shlex
 
 import pytest

@@ -3,8 +3,6 @@
 Work is counted in executed lines of Python, so the test does not rely on the steps that the shell reports.
 """
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Iterator

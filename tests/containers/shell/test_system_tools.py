@@ -1,7 +1,5 @@
 """Tools for inspecting a container: system information, pipelines, and the clients of well-known programs."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """The lifetime of the certificates that the built-in signers issue."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.controllers.certificates.signer import duration_seconds

@@ -1,7 +1,5 @@
 """Deployments against a real API server, with the messages and numbers of the recordings."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

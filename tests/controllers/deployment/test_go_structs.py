@@ -1,7 +1,5 @@
 """Templates as Go prints them, and their hashes on a real v1.36, which must not change with the release."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

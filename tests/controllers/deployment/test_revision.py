@@ -1,7 +1,5 @@
 """Templates, their hashes, and the numbers of revisions."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Rollouts: from one template to the next, from one size to another, against a real apiserver."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The status of a Deployment, compared with the messages and timestamps of a real control plane."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Endpoints, and the slices that mirror those written by hand, against a real apiserver."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.resources import ENDPOINT_SLICES, ENDPOINTS, SERVICES

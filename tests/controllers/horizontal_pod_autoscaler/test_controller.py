@@ -1,7 +1,5 @@
 """HPAs against a real API server, with and without a metrics API."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

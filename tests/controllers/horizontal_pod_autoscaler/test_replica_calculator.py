@@ -1,7 +1,5 @@
 """How many replicas an HPA proposes, and how fast it may scale."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

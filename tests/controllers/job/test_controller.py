@@ -1,7 +1,5 @@
 """Jobs, CronJobs and their cleanup, against a real API server."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """ReplicaSets against a real apiserver."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

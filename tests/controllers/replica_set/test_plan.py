@@ -1,7 +1,5 @@
 """What a ReplicaSet needs, decided from Pods alone."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

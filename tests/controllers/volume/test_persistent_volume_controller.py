@@ -1,7 +1,5 @@
 """The PersistentVolume controller: binding PVCs to PVs, and reclaiming PVs."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import ANY
 

@@ -3,8 +3,6 @@
 Each step leaves a screenshot in the test's temporary directory.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

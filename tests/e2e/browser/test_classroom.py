@@ -1,7 +1,5 @@
 """The page of `kubesim classroom --page` in a real browser. test_mqtt.py covers how clusters report to it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from queue import Queue

@@ -1,7 +1,5 @@
 """A teacher edits a course while `kubesim course open` serves it."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`kubesim course open` in a real browser, with its clusters in a background process."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

@@ -1,7 +1,5 @@
 """The dashboard of a served cluster in a real browser."""
 
-from __future__ import annotations
-
 import time
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The memory use of a dashboard that stays open. `make release-check` watches it for longer."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

@@ -1,7 +1,5 @@
 """Every command of every exercise's hints and solution, in the terminal of the browser version and with its Python."""
 
-from __future__ import annotations
-
 import json
 import lzma
 import re

@@ -1,7 +1,5 @@
 """The page of an experiment in a browser. Its outcomes are written here, so nothing is simulated."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from threading import Event
 

@@ -1,7 +1,5 @@
 """Every stop of every built-in lesson, in a real browser."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The page of a lesson in a real browser: its stops, keys, URL, questions and figures."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import cache

@@ -1,7 +1,5 @@
 """The live figure of the whole cluster fits each of its rooms."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """What the figure and the panel of a running cluster say about an application, and what Space does after a click."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

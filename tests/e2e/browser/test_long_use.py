@@ -1,7 +1,5 @@
 """A served cluster in long or unusual use. `make release-check` simulates a class of whole days."""
 
-from __future__ import annotations
-
 import os
 import resource
 import ssl

@@ -1,7 +1,5 @@
 """The scripts of the site and the workspace in a real browser, with stubs in place of a cluster and a recording."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

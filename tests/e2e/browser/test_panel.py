@@ -1,7 +1,5 @@
 """The panel's tabs for an object and for the cluster, in a recording and in a running cluster."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The controller manager's tables in the course's lessons, and the size of every lesson's page."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Iterator

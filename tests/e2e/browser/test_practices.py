@@ -1,7 +1,5 @@
 """Every practice on a laptop screen. The page is the real workspace, and its cluster runs here in virtual time."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -1,7 +1,5 @@
 """A student's results survive reloads, other tabs, double clicks, and restarts of `kubesim course open`."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Iterator

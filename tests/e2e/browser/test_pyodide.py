@@ -1,7 +1,5 @@
 """The site's Python in Node.js. A seed gives the same run with 32 bits and another Python version."""
 
-from __future__ import annotations
-
 import json
 import lzma
 from pathlib import Path

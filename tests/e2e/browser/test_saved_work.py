@@ -1,7 +1,5 @@
 """A student's work survives another computer, a second tab and a restart of the cluster."""
 
-from __future__ import annotations
-
 import json
 from contextlib import closing
 from pathlib import Path

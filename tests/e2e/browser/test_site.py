@@ -1,7 +1,5 @@
 """The built site in real browsers, from a plain server on loopback."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from contextlib import closing

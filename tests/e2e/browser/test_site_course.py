@@ -1,7 +1,5 @@
 """The first course on the built site, in a real browser."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.lessons.course import file_of, read_course

@@ -1,7 +1,5 @@
 """The site of a teacher's course in a browser, before and after the teacher's edits."""
 
-from __future__ import annotations
-
 import time
 from http.server import SimpleHTTPRequestHandler
 from pathlib import Path

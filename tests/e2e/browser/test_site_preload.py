@@ -1,7 +1,5 @@
 """When the pages of the built site load Python ahead of its use, and when they do not."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The live pages of the built site before Python has started, and after the student has left them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import closing

@@ -1,7 +1,5 @@
 """What a student's browser has stored on a site, and a link to a drill. Never regenerate them."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Callable, Iterator

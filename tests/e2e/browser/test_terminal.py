@@ -1,7 +1,5 @@
 """The page's terminal beside the figure: the letters of Pods, long answers, and a rewound figure."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.conftest import Served

@@ -1,7 +1,5 @@
 """The inside of the API server in a real browser."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

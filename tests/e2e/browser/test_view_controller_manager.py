@@ -1,7 +1,5 @@
 """The components' tables, mainly the controller manager's, in a real browser."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The inside of etcd in a real browser."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.e2e.browser.test_report import kubesim

@@ -1,7 +1,5 @@
 """The grid of an application's workloads agrees with the API while a node fails, and fits each of its rooms."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from pathlib import Path

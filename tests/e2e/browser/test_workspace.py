@@ -1,7 +1,5 @@
 """What surrounds the dashboard's figure, on a laptop screen: task pane, terminal, editor and questions."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The main commands with Python for Windows. `make windows` runs this file under Wine; CI does not collect it."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

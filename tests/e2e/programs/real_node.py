@@ -4,8 +4,6 @@
 are made of this machine's static busybox.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """The addon metrics-server, `kubectl top` and `kubectl autoscale` against `kubesim start`."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """kubesim behind a link called minikube, for tools that start one."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

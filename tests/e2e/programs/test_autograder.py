@@ -1,7 +1,5 @@
 """The scripts of `kubesim new autograder` install kubesim and grade a submission, as Gradescope runs them."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

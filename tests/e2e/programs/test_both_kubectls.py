@@ -3,8 +3,6 @@
 The cluster's clock is twenty years in the past, so ages do not depend on when a command runs.
 """
 
-from __future__ import annotations
-
 import asyncio
 import difflib
 import re

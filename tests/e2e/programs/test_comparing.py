@@ -1,7 +1,5 @@
 """`compare`, `import` and `what-if`, with a served cluster in the role of an external cluster."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator

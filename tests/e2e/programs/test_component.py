@@ -1,7 +1,5 @@
 """Components as separate processes: `kubesim start --without …` omits one, and `kubesim component …` runs it."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The Compose file of the first class, on a served cluster and with the unmodified kubectl."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

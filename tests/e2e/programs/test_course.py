@@ -1,7 +1,5 @@
 """The courses from end to end, as a student at a terminal takes them: with bash, the real kubectl and helm."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -7,8 +7,6 @@ and those that need a real cluster or a broker, are only parsed. So are the exam
 tutorials, which other tests follow in order.
 """
 
-from __future__ import annotations
-
 import ast
 import importlib
 import inspect

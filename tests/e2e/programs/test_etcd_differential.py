@@ -1,7 +1,5 @@
 """A real etcd and ours get the same random requests, and must return the same responses and watch events."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

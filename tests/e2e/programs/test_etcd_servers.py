@@ -1,7 +1,5 @@
 """A cluster whose objects are in a real etcd: `kubesim start --etcd-servers`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

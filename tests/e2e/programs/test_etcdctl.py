@@ -1,7 +1,5 @@
 """A real etcdctl against a real etcd and against `kubesim etcd serve`: the same commands, the same answers."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import re

@@ -1,7 +1,5 @@
 """An exercise from the question to the solution, with the unmodified kubectl."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import socket

@@ -1,7 +1,5 @@
 """`kubesim explain-schedule` on a cluster that is served, and `kubesim start --scheduler-annotations`."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Timelines that were recorded on a real control plane, replayed with the real kubectl."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A fresh clone, git, make and Python are enough. CI runs `make demo` with uv, and this test falls back to pip."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """A served cluster under stress and abuse from clients in separate processes."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

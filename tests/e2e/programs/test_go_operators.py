@@ -1,7 +1,5 @@
 """Go binaries in virtual time: the examples' bugs are found, and their fixed versions pass."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

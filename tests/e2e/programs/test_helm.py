@@ -1,7 +1,5 @@
 """helm 3 and helm 4 with the chart that `helm create` makes, against `kubesim start`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

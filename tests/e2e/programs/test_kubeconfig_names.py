@@ -1,7 +1,5 @@
 """The real kubectl reads every valid profile name back from the kubeconfig that kubesim wrote."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

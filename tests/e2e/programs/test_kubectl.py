@@ -1,7 +1,5 @@
 """The unmodified kubectl against a served cluster, on plain HTTP."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Everyday commands with four unmodified kubectl releases, against one `kubesim start`."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

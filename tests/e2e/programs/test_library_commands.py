@@ -5,8 +5,6 @@ it would store, and is then executed. For a command without a dry run, the real 
 cluster.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """`kubesim minikube-env` from an installed wheel, in real shells."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The MQTT bus with a real broker, Debian's mosquitto, and clients in separate processes."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import signal

@@ -1,7 +1,5 @@
 """Size limits and retained messages of a real broker, Debian's mosquitto."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Compares kubesim's etcd and Compose support with the real programs."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The example notebooks, cell by cell in a real kernel."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

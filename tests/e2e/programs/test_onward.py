@@ -1,7 +1,5 @@
 """Where the last stop of each lesson leads outside a course. Node.js runs the page's code on the real library."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 

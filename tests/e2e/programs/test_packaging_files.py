@@ -1,7 +1,5 @@
 """The GitHub Action and the hooks for pre-commit, run as their hosts would run them."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

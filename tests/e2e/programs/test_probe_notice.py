@@ -1,7 +1,5 @@
 """Which kubectl is warned about HTTP probes that always pass."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A real Prometheus scrapes a served cluster, and the queries of the usual dashboards find data."""
 
-from __future__ import annotations
-
 import base64
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """The fixture `cluster` in a project that has pytest-asyncio, in both of its modes."""
 
-from __future__ import annotations
-
 import importlib.util
 
 import pytest

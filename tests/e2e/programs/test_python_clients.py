@@ -1,7 +1,5 @@
 """Python clients as separate programs: the official client, kr8s, and a kopf operator."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Callable, Iterator

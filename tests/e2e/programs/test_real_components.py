@@ -1,7 +1,5 @@
 """The real kube-scheduler and kube-controller-manager on kubesim's apiserver: Go programs, which speak protobuf."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Iterator

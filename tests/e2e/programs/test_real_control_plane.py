@@ -1,7 +1,5 @@
 """`kubesim component kubelet` on a real control plane, whose context is not that of a test cluster."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 import sys

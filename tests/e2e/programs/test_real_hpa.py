@@ -3,8 +3,6 @@
 kube-controller-manager runs in virtual time, so the result does not depend on the machine's speed.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import NamedTuple
 

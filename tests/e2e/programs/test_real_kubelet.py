@@ -3,8 +3,6 @@
 Two processes act as that kubelet: `kubesim component kubelet` with the node's credentials, and a server for its port.
 """
 
-from __future__ import annotations
-
 import re
 import socket
 import subprocess

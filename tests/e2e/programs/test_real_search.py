@@ -1,7 +1,5 @@
 """The real kube-controller-manager is a correct operator, so the fault search must find nothing in it."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

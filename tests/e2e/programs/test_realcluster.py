@@ -1,7 +1,5 @@
 """The real-cluster adapter against a cluster in a separate process: the protocol is real, the nodes are simulated."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

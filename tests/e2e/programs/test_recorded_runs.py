@@ -1,7 +1,5 @@
 """A scenario is simulated, and also recorded on a served cluster that is driven from outside. The runs must match."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

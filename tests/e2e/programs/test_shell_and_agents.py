@@ -1,7 +1,5 @@
 """`kubesim shell` and the built-in kubectl on a real terminal, and `kubesim mcp` with the official client."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shlex

@@ -1,7 +1,5 @@
 """A long-running command ends after SIGINT, SIGTERM or SIGHUP, and leaves no process and no temporary file."""
 
-from __future__ import annotations
-
 import os
 import pty
 import shlex

@@ -3,8 +3,6 @@
 Every test has its own home directory, kubeconfig and profiles, uses any free port, and stops what it started.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import pty

@@ -1,7 +1,5 @@
 """logs, exec, attach, port-forward and debug with the unmodified kubectl."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from pathlib import Path

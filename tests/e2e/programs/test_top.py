@@ -1,7 +1,5 @@
 """`kubesim top` in a real terminal, beside a real service."""
 
-from __future__ import annotations
-
 import os
 import pty
 import subprocess

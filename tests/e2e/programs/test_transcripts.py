@@ -1,7 +1,5 @@
 """665 kubectl commands recorded on a real control plane, replayed on a served cluster with the real kubectl."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -8,8 +8,6 @@
     > PATTERN   must occur in the command's output; without a pattern, the command must succeed
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import time

@@ -1,7 +1,5 @@
 """Undecided goals in a served cluster, and solutions that need the programs of this machine."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`kubesim watch` while kubectl works on the same cluster."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """A real HTTPS admission webhook in a separate process reviews requests from the unmodified kubectl."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import datetime

@@ -1,7 +1,5 @@
 """Runs Debian's mosquitto, and MQTT clients as separate processes."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

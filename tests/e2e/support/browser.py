@@ -1,7 +1,5 @@
 """A real browser for tests."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The site and its recordings, built once for all workers of a run, and the fixtures of its browser tests."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from functools import cache

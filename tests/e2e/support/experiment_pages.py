@@ -1,7 +1,5 @@
 """Serves and operates the page of an experiment, without building a site."""
 
-from __future__ import annotations
-
 import json
 import mimetypes
 from collections.abc import Callable, Iterator

@@ -5,8 +5,6 @@ every invalid response: a 5xx, an error that is not a Status, a rejected write t
 response.
 """
 
-from __future__ import annotations
-
 import base64
 import http.client
 import json

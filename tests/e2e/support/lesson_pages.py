@@ -5,8 +5,6 @@
 saves a screenshot of every stop, and prints the problems that the browser test would find.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import closing

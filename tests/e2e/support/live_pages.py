@@ -1,7 +1,5 @@
 """Helpers for the pages of a live cluster: its workspace, its figure, and the parts of a practice."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Iterator

@@ -4,8 +4,6 @@
 with valid and invalid input. It prints one line of JSON, as http_fuzz.py does.
 """
 
-from __future__ import annotations
-
 import http.client
 import json
 import sys

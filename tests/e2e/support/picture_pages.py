@@ -1,7 +1,5 @@
 """Helpers for the browser tests of the panel."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A handler for the test server that observes and delays a site's downloads."""
 
-from __future__ import annotations
-
 from collections import Counter
 from http.server import SimpleHTTPRequestHandler
 from threading import Event

@@ -1,7 +1,5 @@
 """A site on a test server, and a simulated student who uses it in Chromium or Firefox."""
 
-from __future__ import annotations
-
 import json
 import socket
 import subprocess

@@ -4,8 +4,6 @@ Revisions give the order in which the cluster applied the operations. A history 
 every response and respects real time: an operation that completed before another one began has the smaller revision.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -1,7 +1,5 @@
 """Failures in a three-member etcd cluster, with exact timings."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

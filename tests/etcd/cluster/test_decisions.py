@@ -1,7 +1,5 @@
 """The decisions of etcd members: elections, votes, stepping down and alarms."""
 
-from __future__ import annotations
-
 import asyncio
 
 from kubesim.etcd import PutRequest

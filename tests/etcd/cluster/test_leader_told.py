@@ -1,7 +1,5 @@
 """Leader changes in the trace, and client failover when several requests fail together."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """etcd's guarantees to its clients under member failures."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.etcd.balancer import BalancedWatch

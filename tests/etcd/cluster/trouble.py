@@ -1,7 +1,5 @@
 """One run in which clients write, read and watch while members crash, stall and are partitioned."""
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 

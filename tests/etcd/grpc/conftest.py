@@ -1,7 +1,5 @@
 """An etcd server on a local port and its client, on one event loop in real time."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager

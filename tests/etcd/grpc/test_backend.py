@@ -1,7 +1,5 @@
 """The store as a real etcd keeps it."""
 
-from __future__ import annotations
-
 from kubesim.etcd import DeleteRangeRequest, MvccStore, PutRequest
 from kubesim.etcd.cluster import empty_machine
 from kubesim.etcd.grpc.backend import crc32c, hash_kv, size_of

@@ -1,7 +1,5 @@
 """The file format of etcd's database."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

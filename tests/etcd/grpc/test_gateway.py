@@ -1,7 +1,5 @@
 """The JSON gateway, on the port of gRPC."""
 
-from __future__ import annotations
-
 import json
 
 from aiohttp import ClientSession

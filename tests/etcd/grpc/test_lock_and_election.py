@@ -1,7 +1,5 @@
 """The Lock and Election services: first come, first served, and released when the holder's lease expires."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

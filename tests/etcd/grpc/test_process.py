@@ -1,7 +1,5 @@
 """`kubesim etcd serve`: TLS and startup errors."""
 
-from __future__ import annotations
-
 import errno
 import ssl
 from pathlib import Path

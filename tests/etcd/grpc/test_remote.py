@@ -1,7 +1,5 @@
 """An external etcd for the API server. These tests use our etcd over a real socket."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import AsyncIterator

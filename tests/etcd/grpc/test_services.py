@@ -1,7 +1,5 @@
 """etcd over gRPC returns the same responses as the in-process store."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from typing import Any

@@ -1,7 +1,5 @@
 """The safety properties of Raft (figure 3 of the paper), checked over all members at every step of a run."""
 
-from __future__ import annotations
-
 from kubesim.etcd.raft import Entry, Raft, Ready, Role
 
 

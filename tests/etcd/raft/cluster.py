@@ -1,7 +1,5 @@
 """A Raft cluster without a clock or a network: members with lossy disks, and a list of messages in flight."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import partial
 

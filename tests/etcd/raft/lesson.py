@@ -4,8 +4,6 @@ A member's log is written as `term:data` per entry, with `·` for a leader's ini
 entry that the member knows to be committed. In a message, `3/2` is the entry with index 3 of term 2.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from kubesim.etcd.raft import (

@@ -1,7 +1,5 @@
 """Known bugs of other Raft implementations, to be injected into ours. The checker must find each one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

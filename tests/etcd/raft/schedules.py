@@ -1,7 +1,5 @@
 """Turns bytes into a fault schedule: each pair selects an event and its target."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

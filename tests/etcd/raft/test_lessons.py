@@ -4,8 +4,6 @@ This test checks that they are up to date. `RAFT_LESSONS=write pytest tests/etcd
 the current output.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

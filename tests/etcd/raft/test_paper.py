@@ -1,7 +1,5 @@
 """What the Raft paper says, sentence by sentence. The number in a test's name is the section; `t` is the thesis."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """The rule by which a driver stops ticking, in a cluster without faults: no message is lost, but disks can be slow."""
 
-from __future__ import annotations
-
 from random import Random
 
 from hypothesis import given, settings

@@ -1,7 +1,5 @@
 """A member as its driver uses it."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

@@ -5,8 +5,6 @@ persisted state, slow disks, partitions, elections, membership changes and reads
 each event. At the end all faults are removed, and the cluster must make progress and quiesce.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """How kubectl output is normalized before it is compared."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Replaying transcripts, with a short shell script as a fake kubectl."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

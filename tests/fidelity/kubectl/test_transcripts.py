@@ -1,7 +1,5 @@
 """Reading transcripts, and comparing output with them."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Replaying recorded scheduling decisions on a two-node cluster."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim_fidelity.scheduler import Expected, Recording, Step, StepResult, play, totals

@@ -1,7 +1,5 @@
 """Shell lines, run by a real shell while virtual time passes as real time does."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The emulated shell that replays recorded steps: what it supports, and its errors for everything else."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

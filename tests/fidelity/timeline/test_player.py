@@ -1,7 +1,5 @@
 """Replaying scenarios with unsupported steps, and invalid recordings."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A replay repeats the random choices of its recording."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.resources import PODS

@@ -1,7 +1,5 @@
 """Injects one known difference into a recording, so that a test knows what must be found."""
 
-from __future__ import annotations
-
 import functools
 from itertools import pairwise
 from pathlib import Path

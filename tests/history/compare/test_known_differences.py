@@ -1,7 +1,5 @@
 """Known differences link to their documentation."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

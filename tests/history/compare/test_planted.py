@@ -1,7 +1,5 @@
 """Differences planted into recordings of a real control plane are found, each with its verdict."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Compares our runs with recordings of real kubelets with containerd,."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Comparing a replay with its recording."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

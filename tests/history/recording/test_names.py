@@ -1,7 +1,5 @@
 """Generated names are replaced with placeholders."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.history.recording import Names

@@ -1,7 +1,5 @@
 """Reading and summarizing recordings. The summaries equal those that came with the recordings of real clusters."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A Pod that was failing stays unready in the copy, and one that was starting becomes ready."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """An imported cluster has the same nodes and Pod placements as the original, and no Secret values."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """File discovery and variable interpolation match Compose. tests/e2e runs the real Compose."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

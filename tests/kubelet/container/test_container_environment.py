@@ -1,7 +1,5 @@
 """A container's environment variables, and their expansion in its arguments."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Containers that keep exiting: CrashLoopBackOff at exact times."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable
 from typing import Any

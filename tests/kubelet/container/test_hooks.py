@@ -1,7 +1,5 @@
 """Lifecycle hooks, and the grace period that they share with SIGTERM."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

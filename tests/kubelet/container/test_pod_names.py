@@ -1,7 +1,5 @@
 """What a Pod's containers find in /etc/hosts and /etc/resolv.conf."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

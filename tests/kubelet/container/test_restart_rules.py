@@ -1,7 +1,5 @@
 """What decides whether a container restarts: its restart rules, its restart policy, or that of the Pod."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The environment variables that a container gets for Services."""
 
-from __future__ import annotations
-
 from kubesim.kubelet.container.service_links import service_links, variables
 
 DB = {

@@ -1,7 +1,5 @@
 """Containers that cannot start or that fail, and the exact messages that users search for."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable
 from typing import Any

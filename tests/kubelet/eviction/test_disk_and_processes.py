@@ -1,7 +1,5 @@
 """Disk and PID pressure: what a node reclaims first, which Pods it evicts, and per-Pod limits."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Memory pressure on a node: the condition, eviction order, messages and admission."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

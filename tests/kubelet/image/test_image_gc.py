@@ -1,7 +1,5 @@
 """Images are removed when the disk is nearly full."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Which credentials in a pull secret apply to an image."""
 
-from __future__ import annotations
-
 import base64
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """Node shutdown, with and without graceful node shutdown."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """Exec probes run their program in the container, on the files that are there."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

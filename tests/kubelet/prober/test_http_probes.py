@@ -1,7 +1,5 @@
 """HTTP probes get the response of the simulated program."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

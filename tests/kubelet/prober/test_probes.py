@@ -1,7 +1,5 @@
 """Startup, readiness and liveness probes at exact times. A container runs 0.8 s after its Pod was bound."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The kubelet's API."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The resource usage of a node and its Pods, as /stats/summary reports it."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

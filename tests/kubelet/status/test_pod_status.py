@@ -1,7 +1,5 @@
 """How the kubelet computes a Pod's status."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """The patch from one Pod status to the next."""
 
-from __future__ import annotations
-
 from kubesim.kubelet.status.status_manager import status_patch
 
 

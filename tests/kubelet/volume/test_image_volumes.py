@@ -1,7 +1,5 @@
 """Image volumes, hostPath volumes, tokens and Pod sysctls."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.stored import Object

@@ -1,7 +1,5 @@
 """Volumes: what a Pod waits for, the messages and retries, and what its containers see."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What the text of an answer file states."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

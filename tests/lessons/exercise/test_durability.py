@@ -1,7 +1,5 @@
 """The durability check: the goals must also hold in a copy of the cluster whose Pods were replaced."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path

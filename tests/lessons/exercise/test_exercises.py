@@ -1,7 +1,5 @@
 """Every built-in exercise correctly grades its solution, alternative fixes, wrong fixes and no fix."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Exercises in third-party formats are read without changes."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The goals `unchanged`, `isolated` and `permissions` reject every shortcut of their kind, and name it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

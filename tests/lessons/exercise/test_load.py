@@ -1,7 +1,5 @@
 """A goal that can never match is an error when the exercise is loaded."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

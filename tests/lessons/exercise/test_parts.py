@@ -1,7 +1,5 @@
 """The parts of a practice, and their predictions."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

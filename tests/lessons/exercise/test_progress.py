@@ -1,7 +1,5 @@
 """How an exercise reports a student's progress, and errors in the exercise file."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The field reference of exercises."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Decoding the files that students save."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import pytest

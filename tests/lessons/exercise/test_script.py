@@ -1,7 +1,5 @@
 """The environment in which third-party scripts run."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

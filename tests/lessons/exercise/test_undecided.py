@@ -1,7 +1,5 @@
 """A goal is undecided only if it depends on the result of a program that kubesim has not run."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Mapping

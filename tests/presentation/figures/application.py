@@ -1,7 +1,5 @@
 """Generates an application with many workloads of all built-in kinds."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """etcd's part of the view model."""
 
-from __future__ import annotations
-
 from io import BytesIO
 
 import pytest

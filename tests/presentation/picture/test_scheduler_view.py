@@ -1,7 +1,5 @@
 """The scheduler's part of the view model."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

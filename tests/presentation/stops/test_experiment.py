@@ -1,7 +1,5 @@
 """The automatic stops of an experiment, from written rows."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

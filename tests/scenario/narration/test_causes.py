@@ -1,7 +1,5 @@
 """The narration picks the reason for a change from everything that the component reacted to."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -1,7 +1,5 @@
 """Similar events are merged into one line only if order and causality are preserved."""
 
-from __future__ import annotations
-
 from kubesim.history.narration.events import Because, Event, Fact, Line, What, values
 from kubesim.history.narration.line_grouping import Group, LineGrouping
 

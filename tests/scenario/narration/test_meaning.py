@@ -1,7 +1,5 @@
 """How a single change to an object is narrated."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

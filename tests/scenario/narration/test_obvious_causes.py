@@ -1,7 +1,5 @@
 """Which causes the printed narration omits."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.cli.shared.timeline import lay_out_line

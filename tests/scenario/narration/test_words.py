@@ -1,7 +1,5 @@
 """The wording of a line that merges similar events for several objects."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.history.narration.events import Because, Event, Fact, What, quoted, values

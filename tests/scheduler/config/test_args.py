@@ -1,7 +1,5 @@
 """Plugin arguments: invalid ones are rejected at startup, and valid ones take effect."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Custom plugins on a whole cluster: the worked example, and a plugin that fails."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from typing import Any

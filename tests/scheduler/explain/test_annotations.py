@@ -1,7 +1,5 @@
 """The Pod annotations with scheduling results, in the format of kube-scheduler-simulator."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

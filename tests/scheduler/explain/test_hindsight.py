@@ -1,7 +1,5 @@
 """Explaining an earlier scheduling attempt from the history of the store."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The table of Filter and Score results behind a scheduling decision."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

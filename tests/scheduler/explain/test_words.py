@@ -1,7 +1,5 @@
 """The exact text that explains why a node was rejected."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

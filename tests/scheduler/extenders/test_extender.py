@@ -1,7 +1,5 @@
 """Extenders: callables in this process on a whole cluster, and a real HTTP server with real sockets."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from pathlib import Path

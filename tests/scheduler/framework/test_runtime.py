@@ -1,7 +1,5 @@
 """The framework runtime, with plugins that the tests define."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The closing part of a FailedScheduling message."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

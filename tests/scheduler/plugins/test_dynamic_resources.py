@@ -1,7 +1,5 @@
 """A Pod waits for the ResourceClaims that it names."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

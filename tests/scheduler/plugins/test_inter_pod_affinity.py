@@ -1,7 +1,5 @@
 """InterPodAffinity: affinity and anti-affinity between Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

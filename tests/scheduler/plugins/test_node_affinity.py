@@ -1,7 +1,5 @@
 """NodeAffinity, the node selector terms, and NodeName."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """NodeResourcesFit, NodeResourcesBalancedAllocation, NodePorts and ImageLocality."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

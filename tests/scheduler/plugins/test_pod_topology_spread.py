@@ -1,7 +1,5 @@
 """Pods that are spread evenly over zones and nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The registry of default plugins."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.scheduler.framework.interface import FilterPlugin, PreFilterPlugin, PreScorePlugin, ScorePlugin

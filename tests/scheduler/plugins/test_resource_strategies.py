@@ -1,7 +1,5 @@
 """The scoring strategies of NodeResourcesFit, and ignored resources."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

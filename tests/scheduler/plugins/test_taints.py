@@ -1,7 +1,5 @@
 """TaintToleration, NodeUnschedulable, and how tolerations match taints."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Volumes restrict Pods to certain nodes: bindings, zones, limits, and disks that cannot be shared."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """How preemption selects the victims and the node."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which Pods are spared first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.api.stored import Stored

@@ -1,7 +1,5 @@
 """How long a Pod waits after a failed attempt."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

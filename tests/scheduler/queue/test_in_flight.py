@@ -1,7 +1,5 @@
 """Events that a Pod misses while it is being scheduled."""
 
-from __future__ import annotations
-
 from kubesim.scheduler.framework.cluster_event import ClusterEvent
 from kubesim.scheduler.queue.in_flight import InFlight
 

@@ -1,7 +1,5 @@
 """Nominated nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

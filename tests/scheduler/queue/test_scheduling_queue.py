@@ -1,7 +1,5 @@
 """The scheduling queue: where Pods wait, and which events requeue them. All times are virtual."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

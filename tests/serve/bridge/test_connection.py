@@ -1,7 +1,5 @@
 """The connection to a real broker (amqtt). The tests run in wall time because they use sockets."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import warnings

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from kubesim.serve.bridge.publisher import Outbox
 from kubesim.serve.bridge.topics import Message
 

@@ -1,7 +1,5 @@
 """Messages that are too large for the broker."""
 
-from __future__ import annotations
-
 from kubesim.serve.bridge.mqtt import PacketLimit
 from kubesim.serve.bridge.topics import Message
 

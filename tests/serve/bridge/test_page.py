@@ -1,7 +1,5 @@
 """The page of the classroom on a real socket, in wall time."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

@@ -1,7 +1,5 @@
 """Stopping and starting individual components has the same effects as in a real cluster."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The events of an object, read through the control endpoint."""
 
-from __future__ import annotations
-
 from kubesim.apiserver.auth.users import MASTERS, User
 from kubesim.cluster import SimCluster
 from kubesim.serve.daemon.control_api import PREFIX, Control

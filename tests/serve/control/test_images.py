@@ -1,7 +1,5 @@
 """Changing the registries and container runtimes of a served cluster."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

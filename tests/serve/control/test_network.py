@@ -1,7 +1,5 @@
 """The network through the control endpoint: the kube-proxy rules of a node, and packet traces."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

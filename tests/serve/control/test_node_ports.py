@@ -1,7 +1,5 @@
 """The node ports that a cluster of `kubesim minikube-env` keeps open on 127.0.0.1."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

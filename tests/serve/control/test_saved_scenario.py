@@ -1,7 +1,5 @@
 """Saving the actions on a cluster as a scenario, and running it again."""
 
-from __future__ import annotations
-
 import json
 from io import BytesIO
 from pathlib import Path

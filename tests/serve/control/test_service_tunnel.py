@@ -1,7 +1,5 @@
 """`kubesim service`: every connection is routed by the current rules of kube-proxy."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from contextlib import closing

@@ -1,7 +1,5 @@
 """A shell on the simulated machine of a node."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.errors import ConflictError, NotFoundError

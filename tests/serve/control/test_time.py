@@ -1,7 +1,5 @@
 """Pausing, stepping and skipping time through the control endpoint."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """The live narration of a running cluster."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Asking a cluster why, as `kubesim why` does."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Runs a profile's background service in the test's process, in virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 

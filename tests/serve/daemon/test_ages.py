@@ -1,7 +1,5 @@
 """Timestamps are shifted for kubectl, so that it computes correct ages with the local clock."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Commands over the bus: who may give them."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.serve.daemon.bus import is_same

@@ -1,7 +1,5 @@
 """The control endpoint: its authorization, the cluster status, and adding and stopping nodes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A power failure keeps only what was synced. That must include every acknowledged write of a user."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

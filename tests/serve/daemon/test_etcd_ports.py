@@ -1,7 +1,5 @@
 """Inspecting the etcd of a served cluster: over gRPC, with one port per member, and through the control endpoint."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

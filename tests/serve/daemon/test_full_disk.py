@@ -1,7 +1,5 @@
 """A cluster whose disk is full."""
 
-from __future__ import annotations
-
 import errno
 import io
 import os

@@ -1,7 +1,5 @@
 """The history of a long-running cluster is compacted."""
 
-from __future__ import annotations
-
 import asyncio
 import tracemalloc
 from pathlib import Path

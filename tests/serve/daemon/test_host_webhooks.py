@@ -1,7 +1,5 @@
 """What a served cluster allows a simulated shell and a graded agent: no call to the host, no control endpoint."""
 
-from __future__ import annotations
-
 import json
 import os
 import threading

@@ -1,7 +1,5 @@
 """A served cluster has one port, whichever of its API servers are running."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from pathlib import Path

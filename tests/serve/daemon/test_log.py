@@ -1,7 +1,5 @@
 """The log of the service."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

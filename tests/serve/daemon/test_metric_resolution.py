@@ -1,7 +1,5 @@
 """The resolution of metrics-server in a profile."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """The Event of a Pod whose HTTP probes always pass."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

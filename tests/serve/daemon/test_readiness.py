@@ -1,7 +1,5 @@
 """A cluster is ready when it responds to an external client."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

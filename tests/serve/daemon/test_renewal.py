@@ -1,7 +1,5 @@
 """The service of an exercise is reset without starting a new process."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubesim.lessons.exercise import exercises

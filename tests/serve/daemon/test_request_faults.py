@@ -1,7 +1,5 @@
 """Faults that a program requests over HTTP, tested with the official Python client."""
 
-from __future__ import annotations
-
 import json
 import ssl
 

@@ -1,7 +1,5 @@
 """What a profile's cluster still has after `kubesim stop` and `start`."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import shutil

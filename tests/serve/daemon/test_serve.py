@@ -1,7 +1,5 @@
 """Booting a served cluster: its initial state, and the alignment of virtual and real time."""
 
-from __future__ import annotations
-
 import io
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Clusters that share the ports of one computer."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import ExitStack
 

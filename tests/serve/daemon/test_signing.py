@@ -1,7 +1,5 @@
 """What a served cluster signs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

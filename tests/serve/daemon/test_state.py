@@ -1,7 +1,5 @@
 """The state that a profile's cluster restores at its next start, however the last run ended."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import shutil

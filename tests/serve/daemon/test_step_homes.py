@@ -1,7 +1,5 @@
 """What the dashboard's shell still has after a profile's cluster was reset or replaced."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from io import BytesIO
 from zipfile import ZipFile

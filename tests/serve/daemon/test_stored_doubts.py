@@ -1,7 +1,5 @@
 """A restart of a served cluster keeps the doubts about its containers."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

@@ -1,7 +1,5 @@
 """Profiles that earlier releases have stored. Never regenerate them."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 

@@ -1,7 +1,5 @@
 """The narration of a run is still available after the cluster is stopped and started again."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubesim.api import json_codec

@@ -1,7 +1,5 @@
 """A component that fails is restarted with exponential backoff."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 

@@ -1,7 +1,5 @@
 """The feed of changes and narration for the pages of the dashboard."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """Who may use the dashboard."""
 
-from __future__ import annotations
-
 from http.cookies import SimpleCookie
 
 import pytest

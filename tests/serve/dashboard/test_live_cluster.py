@@ -1,7 +1,5 @@
 """What only the live figure of the whole cluster shows: chips, missing objects and the latest request."""
 
-from __future__ import annotations
-
 import json
 from itertools import accumulate
 from typing import Any

@@ -1,7 +1,5 @@
 """Rewinding the figure of a running cluster."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The dashboard on a real socket."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator

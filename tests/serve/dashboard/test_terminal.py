@@ -1,7 +1,5 @@
 """The shell behind the dashboard's terminal."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from unittest.mock import AsyncMock, Mock

@@ -1,7 +1,5 @@
 """The certificate authority (CA) and the certificates that it signs."""
 
-from __future__ import annotations
-
 import ssl
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """The process behind a profile."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Editing the user's kubeconfig without changing its other entries."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

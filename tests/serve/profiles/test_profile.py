@@ -1,7 +1,5 @@
 """Profiles: their directory, lock and settings."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A profile finds its scenario or exercise after the directory has moved."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A teacher's course with each kind of step. Its lesson has the name of a built-in one."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A fake of the page and its worker, for testing the browser version without a browser."""
 
-from __future__ import annotations
-
 import json
 from itertools import count
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The output that the text of each practice refers to, and the edits that it asks for."""
 
-from __future__ import annotations
-
 # For each Run block, the regular expressions that match its output in this order. A command may print an error only if
 # it is listed here, or if the text itself mentions the error's reason, such as Forbidden.
 OUTPUTS = {

@@ -1,7 +1,5 @@
 """The panel's actions: their commands, their journal entries and their steps in a saved scenario."""
 
-from __future__ import annotations
-
 import asyncio
 from base64 import b64decode
 from collections.abc import Callable

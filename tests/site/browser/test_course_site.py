@@ -1,7 +1,5 @@
 """What the site of a teacher's course publishes, and where, as far as that needs no Node.js."""
 
-from __future__ import annotations
-
 import json
 import mimetypes
 from pathlib import Path

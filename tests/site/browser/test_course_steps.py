@@ -1,7 +1,5 @@
 """A step of a teacher's course in the browser version: its stored cluster and its download, before and after edits."""
 
-from __future__ import annotations
-
 import gzip
 from pathlib import Path
 

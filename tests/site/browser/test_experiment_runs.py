@@ -1,7 +1,5 @@
 """Watching and trying one run of an experiment."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 

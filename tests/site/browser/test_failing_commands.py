@@ -1,7 +1,5 @@
 """A command that fails, even from an error in kubesim, leaves the shell and its variables as they are."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from typing import NoReturn

@@ -1,7 +1,5 @@
 """What a student sees first in the browser version, and that sessions saved by an earlier release still open."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

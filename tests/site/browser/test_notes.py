@@ -1,7 +1,5 @@
 """The letters of Pods in the page's terminal, and its notes after a failed command."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 import pytest

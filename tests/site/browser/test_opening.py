@@ -1,7 +1,5 @@
 """The page opens a file that "Download" has saved."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

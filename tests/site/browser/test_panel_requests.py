@@ -1,7 +1,5 @@
 """What the panel asks a running cluster, about the present and about an earlier moment."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from tests.site.browser.page import Page

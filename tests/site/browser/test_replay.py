@@ -1,7 +1,5 @@
 """Downloads and saved browser sessions of another build of kubesim. Commit 5b634c66 saved the files in stored/."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

@@ -1,7 +1,5 @@
 """Every Run button, in the browser version and under `kubesim course open`. A new text is included automatically."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

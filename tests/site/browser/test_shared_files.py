@@ -1,7 +1,5 @@
 """The steps of a course share a manifest, also in a link."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

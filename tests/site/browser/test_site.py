@@ -1,7 +1,5 @@
 """Links and the parts of a site, as far as they need no Node and no browser."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

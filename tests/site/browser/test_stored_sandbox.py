@@ -1,7 +1,5 @@
 """What the browser version of earlier releases has stored, and its downloads. Never regenerate them."""
 
-from __future__ import annotations
-
 import gzip
 import re
 

@@ -1,7 +1,5 @@
 """The browser version, run natively: its terminal, its editor, its saved state, and the grading of its download."""
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64decode

@@ -1,7 +1,5 @@
 """`help` and `kubesim ssh` in the terminal of the browser version."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

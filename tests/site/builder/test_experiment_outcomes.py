@@ -1,7 +1,5 @@
 """The outcomes of an experiment for a site and for a link, and their cache."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import shutil

@@ -1,7 +1,5 @@
 """The input of the manual's static site. tests/e2e/browser/test_site.py builds the site and searches it."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What the site shows of a live page while Python starts."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

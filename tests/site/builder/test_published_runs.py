@@ -1,7 +1,5 @@
 """The runs of an experiment that a site publishes."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """The server that a built site contains."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

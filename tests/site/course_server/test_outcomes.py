@@ -1,7 +1,5 @@
 """The order in which `kubesim course open` runs the combinations of an experiment, and its workers."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from pathlib import Path
 from threading import Event

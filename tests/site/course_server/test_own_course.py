@@ -1,7 +1,5 @@
 """The pages of a teacher's course: edits, errors and consent, without a browser or a running cluster."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """What the course server reads from the cache after a restart, and what it records again."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from concurrent.futures import Executor, Future

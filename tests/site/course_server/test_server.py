@@ -1,7 +1,5 @@
 """The server of `kubesim course open`, without a browser or a running cluster."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Accepting findings of `kubesim test app` with a baseline or an annotation, and the JUnit report."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from xml.etree import ElementTree
 

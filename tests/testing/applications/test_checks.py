@@ -1,7 +1,5 @@
 """The findings and warnings that need no disruption, and the sound patterns that resemble them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Each application in examples/availability has one mistake, which is found and replayed. Its repaired twin passes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

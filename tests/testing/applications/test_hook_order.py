@@ -1,7 +1,5 @@
 """The order in which Helm creates and deletes hooks decides whether Pods find a Secret."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubesim.api.stored import Object

@@ -1,7 +1,5 @@
 """The images that `kubesim test app` reports, and the storage of an `--on` cluster."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Outages are measured by what really answers, not by what the API shows."""
 
-from __future__ import annotations
-
 from kubesim.api import json_codec
 from kubesim.api.resources import DEPLOYMENTS
 from kubesim.cluster import SimCluster

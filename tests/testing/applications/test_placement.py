@@ -1,7 +1,5 @@
 """Symmetric disruptions are tried once, and the fix names the protection that was missing."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

@@ -1,7 +1,5 @@
 """Advice to run more replicas says when that alone would give separate databases."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

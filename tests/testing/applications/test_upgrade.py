@@ -1,7 +1,5 @@
 """`kubesim test app --from`: the upgrade between two releases, and only what is new or worse."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Every controller invariant reports a violation when it is broken on purpose, and only then."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

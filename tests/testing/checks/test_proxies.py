@@ -1,7 +1,5 @@
 """The kube-proxy invariants detect outdated rules."""
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.testing.checks.settled import check_proxies

@@ -1,7 +1,5 @@
 """The invariants of a settled cluster: each holds on a healthy cluster, and each violation is detected."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """Every invariant that is checked during a run reports a violation when it is broken on purpose, and only then."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What-if questions about an imported cluster whose nodes, storage or size a plain rebuild would get wrong."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """What-if questions about a copy of a cluster: drain, crash, scale and fit."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

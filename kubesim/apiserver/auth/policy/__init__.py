@@ -5,8 +5,6 @@ that the aggregation controller would give them a moment later.
 Upstream: plugin/pkg/auth/authorizer/rbac/bootstrappolicy, created by pkg/registry/rbac/rest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 

@@ -9,8 +9,6 @@ A role with no rules whose name is a key of AGGREGATED gets the rules of those t
 Upstream: plugin/pkg/auth/authorizer/rbac/bootstrappolicy/policy.go.
 """
 
-from __future__ import annotations
-
 CLUSTER_ROLES = """
 cluster-admin
  * @ * : *

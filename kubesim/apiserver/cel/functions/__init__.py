@@ -3,8 +3,6 @@
 Upstream: cel-go common/stdlib and ext, k8s.io/apiserver/pkg/cel/library.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

@@ -1,7 +1,5 @@
 """ip() and cidr(). Upstream: k8s.io/apiserver/pkg/cel/library/{ip,cidr}.go."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from typing import Any

@@ -6,8 +6,6 @@ Also jsonpatch.escapeKey, which mutating policies need.
 Upstream: k8s.io/apiserver/pkg/cel/library/{authz,jsonpatch}.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

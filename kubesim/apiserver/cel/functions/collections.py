@@ -3,8 +3,6 @@
 Upstream: k8s.io/apiserver/pkg/cel/library/lists.go, cel-go ext/{lists,sets,comprehensions}.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from functools import cmp_to_key, partial, reduce

@@ -1,7 +1,5 @@
 """Type conversions such as int() and string(), and size(), type() and dyn(). Upstream: cel-go common/types."""
 
-from __future__ import annotations
-
 import math
 import re
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """`format.dns1123Label().validate(x)`: the formats of names and values. Upstream: .../pkg/cel/library/format.go."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.api.validation.metadata import dns_1035_label, dns_label, dns_subdomain, label_value, qualified_name

@@ -1,7 +1,5 @@
 """The format function: `'%s has %d'.format([name, count])`. Upstream: cel-go ext/formatting.go."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Mapping, Sequence

@@ -3,8 +3,6 @@
 Upstream: cel-go common/stdlib.
 """
 
-from __future__ import annotations
-
 import math
 import operator
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Optional values: optional.of, orValue and related functions. Upstream: cel-go cel/library.go (OptionalTypes)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Any

@@ -4,8 +4,6 @@ Signatures are text, so that the libraries read as tables: `size(list(A)): int` 
 `string::startsWith(string): bool` as x.startsWith(y).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 

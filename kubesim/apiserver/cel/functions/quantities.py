@@ -1,7 +1,5 @@
 """quantity() and quantity arithmetic. Upstream: k8s.io/apiserver/pkg/cel/library/quantity.go."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubesim.api.quantity import NANO, is_stored_as_integer, parse

@@ -3,8 +3,6 @@
 Upstream: cel-go common/stdlib, ext/strings.go, k8s.io/apiserver/pkg/cel/library/regex.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 Values are truncated to microseconds, the precision of Python's datetime.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """url() and the parts of a URL. Upstream: k8s.io/apiserver/pkg/cel/library/urls.go."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 from urllib.parse import SplitResult, parse_qs, quote, unquote_to_bytes, urlsplit

@@ -1,7 +1,5 @@
 """semver(). Upstream: k8s.io/apiserver/pkg/cel/library/semverlib.go, github.com/blang/semver."""
 
-from __future__ import annotations
-
 import re
 
 from kubesim.api.go_text import go_quote

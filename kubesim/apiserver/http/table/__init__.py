@@ -5,8 +5,6 @@ Each kind defines its columns in its file in kinds/.
 Upstream: k8s.io/apiserver/pkg/registry/rest/table.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

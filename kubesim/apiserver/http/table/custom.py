@@ -3,8 +3,6 @@
 Upstream: pkg/registry/customresource/tableconvertor in k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api import json_codec

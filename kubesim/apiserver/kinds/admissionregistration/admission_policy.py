@@ -3,8 +3,6 @@
 Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, pkg/registry/admissionregistration.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, ClassVar

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, printValidatingAdmissionPolicyBinding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, k8s.io/apimachinery/pkg/apis/meta/v1/validation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, ClassVar
 

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/admissionregistration/{v1/defaults.go,validation}, k8s.io/apiserver/pkg/util/webhook/validation.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Any

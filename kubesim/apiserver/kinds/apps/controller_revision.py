@@ -4,8 +4,6 @@ Left out: upstream compares `data` as bytes, so it rejects an update that reorde
 Upstream: pkg/registry/apps/controllerrevision, pkg/apis/apps/validation, printControllerRevision.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.errors import FieldError

@@ -4,8 +4,6 @@ The API server keeps the template generation in an annotation, which clients can
 Upstream: pkg/apis/apps/{v1/defaults.go,validation}, pkg/registry/apps/daemonset, printDaemonSet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, ClassVar
 

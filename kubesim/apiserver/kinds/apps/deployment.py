@@ -3,8 +3,6 @@
 Upstream: pkg/apis/apps/{v1/defaults.go,validation}, pkg/registry/apps/deployment, printDeployment.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar
 

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/apps/{v1/defaults.go,validation}, pkg/registry/apps/replicaset, printReplicaSet.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.errors import FieldError

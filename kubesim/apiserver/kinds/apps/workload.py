@@ -5,8 +5,6 @@ that must match it.
 Upstream: pkg/apis/apps/validation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Any, ClassVar

@@ -4,8 +4,6 @@ Left out: the second error, `unknown time zone`, for the time zone `local`.
 Upstream: pkg/apis/batch/{v1/defaults.go,validation}, pkg/registry/batch/cronjob, printCronJob.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, ClassVar
 

@@ -6,8 +6,6 @@ Left out: labels that a status update removes are not defaulted again. The same 
 Upstream: pkg/apis/batch/{v1/defaults.go,validation}, pkg/registry/batch/job, printJob.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, ClassVar
 

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/batch/validation, pkg/api/job/warnings.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from itertools import pairwise

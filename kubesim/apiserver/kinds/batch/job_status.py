@@ -7,8 +7,6 @@ Left out: a change of `startTime` below one second is ignored, where upstream re
 Upstream: ValidateJobStatusUpdate in pkg/apis/batch/validation, getStatusValidationOptions in pkg/registry/batch/job.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import pairwise

@@ -6,8 +6,6 @@ Upstream: pkg/registry/certificates/clustertrustbundle, pkg/apis/certificates/va
 Left out: the browser version checks the PEM blocks, but not the certificates in them.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import ClassVar
 

@@ -7,8 +7,6 @@ Upstream: pkg/registry/certificates/podcertificaterequest, pkg/apis/certificates
 Left out: the browser version does not check keys and certificates.
 """
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections.abc import Mapping
 from typing import Any, ClassVar

@@ -4,8 +4,6 @@ This module needs `cryptography`. Import it on first use.
 Upstream: pkg/apis/certificates/validation. Left out: most of the syntax of email addresses.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from datetime import UTC, datetime, timedelta

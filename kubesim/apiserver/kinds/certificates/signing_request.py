@@ -7,8 +7,6 @@ printCertificateSigningRequest.
 Left out: parsing the contents of PEM blocks. The signer parses the request. A missing one is printed as "", not null.
 """
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections.abc import Mapping
 from typing import Any, ClassVar

@@ -4,8 +4,6 @@ This module imports `cryptography`, which is slow to load and missing in the bro
 Upstream: crypto/x509 of Go.
 """
 
-from __future__ import annotations
-
 import warnings
 from datetime import datetime
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 Upstream: printComponentStatus.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.stored import Object

@@ -3,8 +3,6 @@
 Upstream: ValidateConfigMap in pkg/apis/core/validation, pkg/registry/core/configmap, printConfigMap.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ Left out: the warning about an IPv6 address that is not in canonical form.
 Upstream: pkg/apis/core/{v1/defaults.go,validation}, pkg/registry/core/endpoint, printEndpoints.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any, ClassVar

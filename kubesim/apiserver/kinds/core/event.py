@@ -5,8 +5,6 @@ Left out: errors for that group say `reportingController` upstream, and `reporti
 Upstream: pkg/registry/core/event, pkg/apis/core/validation/events.go, printEvent.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from kubesim.api.durations import since

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/core/v1/defaults.go, ValidateLimitRange in pkg/apis/core/validation, printLimitRange.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError

@@ -6,8 +6,6 @@ Left out: this kind's different message for a failed precondition.
 Upstream: pkg/registry/core/namespace, printNamespace.
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from kubesim.api.errors import FieldError

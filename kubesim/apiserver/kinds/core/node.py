@@ -4,8 +4,6 @@ Left out: validation of `declaredFeatures` and of the swap capacity.
 Upstream: pkg/apis/core/v1/defaults.go, pkg/registry/core/node, printNode.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, ClassVar
 

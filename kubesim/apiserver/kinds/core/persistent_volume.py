@@ -4,8 +4,6 @@ Upstream: pkg/apis/core/v1/defaults.go, ValidatePersistentVolumeSpec in pkg/apis
 pkg/api/persistentvolume/util.go, pkg/registry/core/persistentvolume, printPersistentVolume.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from posixpath import normpath
 from typing import Any, ClassVar

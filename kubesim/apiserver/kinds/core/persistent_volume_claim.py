@@ -4,8 +4,6 @@ Upstream: pkg/apis/core/{v1/defaults.go,validation}, pkg/registry/core/persisten
 printPersistentVolumeClaim.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, ClassVar
 

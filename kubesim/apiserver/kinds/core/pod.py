@@ -8,8 +8,6 @@ The columns are in `pod_printer.py`. `pod_cache.py` is an optimization that can 
 Upstream: pkg/registry/core/{pod,podtemplate}/strategy.go, pkg/apis/core/helper/qos/qos.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any, ClassVar

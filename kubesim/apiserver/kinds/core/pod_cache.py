@@ -5,8 +5,6 @@ ServiceAccount token volume, which affects none of the cached results. Only spec
 Upstream validates every Pod.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

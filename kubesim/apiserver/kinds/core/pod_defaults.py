@@ -6,8 +6,6 @@ Left out: dropping the init container annotations of v1.7, and `sources: null` i
 Upstream: pkg/apis/core/v1/defaults.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.container_defaults import default_host_network_ports, default_requests_from_limits
 from kubesim.api.image_names import default_pull_policy
 from kubesim.api.stored import Object

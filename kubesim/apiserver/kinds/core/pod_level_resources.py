@@ -9,8 +9,6 @@ They are set on create and on resize, after admission, and only if the Pod has a
 Upstream: DefaultPodLevelResources in pkg/api/pod/util.go.
 """
 
-from __future__ import annotations
-
 from kubesim.api.meta import field, with_fields
 from kubesim.api.quantity import parse
 from kubesim.api.quota.amounts import container_total, texts

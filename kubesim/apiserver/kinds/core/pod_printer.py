@@ -3,8 +3,6 @@
 Upstream: printPod.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.durations import since

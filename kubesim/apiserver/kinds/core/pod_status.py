@@ -6,8 +6,6 @@ A client that omits an `observedGeneration` stays its owner in `managedFields`.
 Upstream: podStatusStrategy in pkg/registry/core/pod, ValidatePodStatusUpdate in pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import FieldError
 from kubesim.api.stored import Object
 from kubesim.api.validation.field import each, forbidden, invalid

@@ -3,8 +3,6 @@
 Upstream: pkg/apis/core/{v1/defaults.go,validation}, pkg/registry/core/replicationcontroller.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 

@@ -3,8 +3,6 @@
 Upstream: ValidateResourceQuota in pkg/apis/core/validation, pkg/registry/core/resourcequota, printResourceQuota.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, ClassVar
 

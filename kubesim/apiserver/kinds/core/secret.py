@@ -3,8 +3,6 @@
 Upstream: ValidateSecret in pkg/apis/core/validation, the conversion of stringData in pkg/apis/core/v1, printSecret.
 """
 
-from __future__ import annotations
-
 from base64 import b64decode, b64encode
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -6,8 +6,6 @@ Upstream: pkg/apis/core/v1/defaults.go, pkg/registry/core/service/{strategy.go,s
 Left out: IPv6. A duplicate port gets no second error for the node port that upstream has already allocated to it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from ipaddress import IPv4Address, IPv4Network

@@ -3,8 +3,6 @@
 Upstream: pkg/registry/core/serviceaccount.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.stored import Object

@@ -10,8 +10,6 @@ Upstream: pkg/registry/core/service/{ipallocator,portallocator}, dropTypeDepende
 patchAllocatedValues and normalizeClusterIPs in storage. Left out: IPv6.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from ipaddress import IPv4Address, IPv4Network

@@ -7,8 +7,6 @@ Upstream: initIPFamilyFields in pkg/registry/core/service/storage, ValidateServi
 pkg/apis/core/validation.
 """
 
-from __future__ import annotations
-
 from kubesim.api.errors import FieldError
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object

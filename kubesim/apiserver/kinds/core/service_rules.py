@@ -4,8 +4,6 @@ The cluster IPs and IP families are validated earlier, in service_ip_families.py
 Upstream: ValidateService and ValidateServiceUpdate in pkg/apis/core/validation, pkg/api/service/warnings.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.errors import FieldError

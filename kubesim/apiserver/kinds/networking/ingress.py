@@ -4,8 +4,6 @@ Left out: the warning about an IPv6 address in the status that is not in canonic
 Upstream: pkg/apis/networking/{v1/defaults.go,validation}, pkg/registry/networking, printIngress, printIngressClass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Left out: upstream increments the generation if an update has an empty list in p
 Upstream: pkg/apis/networking/{v1/defaults.go,validation}, printNetworkPolicy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

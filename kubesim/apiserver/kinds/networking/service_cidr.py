@@ -1,7 +1,5 @@
 """ServiceCIDRs, and the IPAddresses allocated from them. Upstream: printServiceCIDR, printIPAddress."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar
 

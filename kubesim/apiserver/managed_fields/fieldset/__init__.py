@@ -1,7 +1,5 @@
 """Sets of field paths, on which managedFields and server-side apply are built. Pure."""
 
-from __future__ import annotations
-
 from kubesim.apiserver.managed_fields.fieldset.collecting import (
     ensure_named_fields_are_members,
     reconcile_field_set_with_schema,

@@ -6,8 +6,6 @@ left out.
 Upstream: sigs.k8s.io/structured-merge-diff/v6/typed/tofieldset.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.schema.node import LIST, MAP, OBJECT, Node

@@ -11,8 +11,6 @@ For speed, a `Walker` caches how each schema node is traversed: the path element
 field. It is stored on the node, so it lives as long as the schema.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from kubesim.api.schema.node import LEFT_OUT, OBJECT, Node

@@ -14,8 +14,6 @@ applies to schemaless custom resources, preserved unknown fields, and the few un
 Upstream: fieldpath and typed/helpers.go in sigs.k8s.io/structured-merge-diff/v6, k8s.io/kube-openapi/pkg/schemaconv.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any

@@ -5,8 +5,6 @@ A map or list that loses its last item becomes empty, as in Kubernetes v1.36.2. 
 Upstream: sigs.k8s.io/structured-merge-diff/v6/typed, merge.go and remove.go.
 """
 
-from __future__ import annotations
-
 from operator import is_
 from typing import Any
 

@@ -12,8 +12,6 @@ across revisions.
 Upstream: sigs.k8s.io/structured-merge-diff/v6/fieldpath/set.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import Any

@@ -4,8 +4,6 @@ Left out: upstream prints an integer that does not fit in 64 bits as a float.
 Upstream: sigs.k8s.io/structured-merge-diff/v6/typed/validate.go.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubesim.api.go_text import go_quote, go_text, go_type

@@ -1,7 +1,5 @@
 """`kubesim minikube-env`: prints the statements with which a shell can follow a lab sheet written for minikube."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

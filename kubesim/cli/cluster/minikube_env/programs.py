@@ -1,7 +1,5 @@
 """The small scripts that the environment puts into PATH. Each runs kubesim with the Python that it is installed in."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from pathlib import Path

@@ -7,8 +7,6 @@ In fish and PowerShell, the prompt is a function that other programs wrap too, s
 therefore never removed: it shows the mark only while the variables are set.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Callable, Mapping

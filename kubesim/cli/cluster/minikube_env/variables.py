@@ -1,7 +1,5 @@
 """The environment variables of a terminal in which `minikube` is kubesim, and how they are restored."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path

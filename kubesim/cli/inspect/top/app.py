@@ -1,7 +1,5 @@
 """The screen and key bindings of `kubesim top`. The neighbouring modules compute its content."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, ClassVar
 

@@ -1,7 +1,5 @@
 """`kubesim top`: checks for a running cluster and a terminal, then starts the terminal UI."""
 
-from __future__ import annotations
-
 import sys
 from importlib.util import find_spec
 from pathlib import Path

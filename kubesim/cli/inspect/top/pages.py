@@ -1,7 +1,5 @@
 """The right pane: the narration, or the explanation or manifest of one object."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from difflib import SequenceMatcher
 

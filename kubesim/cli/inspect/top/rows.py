@@ -3,8 +3,6 @@
 The widgets redraw only what has changed, which matters over ssh. Further replicas of a component are not listed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 

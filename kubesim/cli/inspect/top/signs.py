@@ -1,7 +1,5 @@
 """Symbols and colours for states. The symbols work without colour; user text is never parsed as markup."""
 
-from __future__ import annotations
-
 from textual.content import Content
 from textual.theme import Theme
 

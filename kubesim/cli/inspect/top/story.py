@@ -1,7 +1,5 @@
 """The narrator's lines and every change of a cluster, as received from the service; gives the state at any line."""
 
-from __future__ import annotations
-
 import math
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Selects the node driver for a context, and reads custom driver files."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

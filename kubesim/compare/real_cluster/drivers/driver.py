@@ -4,8 +4,6 @@ A fault in a scenario becomes an `Operation`: a verb and a node (`crash node-2`,
 node-2 control-plane`). A driver supports an operation if it has a template for it, which is checked before the replay.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shlex

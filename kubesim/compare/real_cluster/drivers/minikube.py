@@ -6,8 +6,6 @@ node; minikube has no command to freeze a VM.
 Upstream: `minikube node`, `minikube ssh`, pkg/minikube/{localpath,config}, pkg/drivers/kic/oci/cli_runner.go.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping
 from pathlib import Path

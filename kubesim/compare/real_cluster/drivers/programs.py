@@ -3,8 +3,6 @@
 Upstream: PointToHostDockerDaemon and PointToHostPodman in minikube's pkg/drivers/kic/oci/oci.go.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Mapping
 from pathlib import Path

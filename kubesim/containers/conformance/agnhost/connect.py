@@ -3,8 +3,6 @@
 On failure, its output starts with UNKNOWN, TIMEOUT, DNS, REFUSED or OTHER.
 """
 
-from __future__ import annotations
-
 from kubesim.api.traffic import ANSWERED, CONNECTED, LOST, REFUSED, TCP, UDP
 from kubesim.containers.conformance.agnhost.flags import Flags
 from kubesim.containers.conformance.agnhost.serving import seconds_of

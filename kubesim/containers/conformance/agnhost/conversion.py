@@ -1,7 +1,5 @@
 """`crd-conversion-webhook`: turns objects of stable.example.com between v1 (`hostPort`) and v2 (`host` and `port`)."""
 
-from __future__ import annotations
-
 import json
 
 from kubesim.api.stored import Object

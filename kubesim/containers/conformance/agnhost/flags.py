@@ -1,7 +1,5 @@
 """The flags of agnhost's subcommands, as Go's pflag reads them: `--port=80`, `--port 80`, `--tcp`, `-t 20`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 TRUE = "true"

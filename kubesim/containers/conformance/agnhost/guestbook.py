@@ -1,7 +1,5 @@
 """`guestbook`: a replicated key-value store, and a frontend that writes to the primary and reads from replicas."""
 
-from __future__ import annotations
-
 import json
 
 from kubesim.containers.conformance.agnhost.flags import Flags

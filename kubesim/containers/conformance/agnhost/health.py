@@ -3,8 +3,6 @@
 A simulated check carries the service name, and the response is a status of the gRPC health protocol.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 
 from kubesim.api.traffic import TCP

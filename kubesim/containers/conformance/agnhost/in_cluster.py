@@ -4,8 +4,6 @@
 verifies its token with the keys that the API server publishes.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Generator

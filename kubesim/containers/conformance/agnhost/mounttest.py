@@ -3,8 +3,6 @@
 The operations run in a fixed order, regardless of the order of the flags.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 
 from kubesim.containers.conformance.agnhost.flags import FALSE, TRUE, Flags

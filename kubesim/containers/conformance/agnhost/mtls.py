@@ -4,8 +4,6 @@ The client requests a URL every 10 seconds. The server responds with the SPIFFE 
 Left out: key usages, and the details of why the server rejects a certificate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 
 from kubesim.api.certificates import go_problem, has_cryptography, loaded, openssl_problem, uris_of

@@ -3,8 +3,6 @@
 HTTP at port 8080, UDP at 8081, SCTP if a port is given. Left out: /upload.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 
 from kubesim.api.traffic import SCTP, UDP

@@ -1,7 +1,5 @@
 """`pause`: does nothing until it is stopped. See `containers/sigterm.py` for how agnhost handles SIGTERM."""
 
-from __future__ import annotations
-
 from kubesim.containers.conformance.agnhost.flags import Flags
 from kubesim.containers.program import OUT, Program, Sleep, Write
 from kubesim.containers.shell.shell import Shell

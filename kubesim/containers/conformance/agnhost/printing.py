@@ -1,7 +1,5 @@
 """The agnhost subcommands that print something and exit."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 
 from kubesim.containers.conformance.agnhost.flags import Flags

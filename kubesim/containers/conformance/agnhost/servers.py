@@ -1,7 +1,5 @@
 """The small agnhost servers: each returns a fixed response or serves the files of its container."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Generator
 

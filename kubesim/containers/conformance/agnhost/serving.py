@@ -1,7 +1,5 @@
 """Helpers for agnhost's servers: responses, query strings, log lines and requests to other servers."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Generator
 from typing import Any

@@ -1,7 +1,5 @@
 """The subcommands of agnhost: one visible list, with the flags that each takes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 Each path is one webhook. They look for labels, names and data with values such as `webhook-disallow`.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Callable

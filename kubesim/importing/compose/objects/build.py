@@ -1,7 +1,5 @@
 """`build`: the `docker build` command that matches it, and the ports that the Dockerfile exposes."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterable, Mapping

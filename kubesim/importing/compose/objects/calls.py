@@ -1,7 +1,5 @@
 """Connects the simulated programs of a project: `depends_on` becomes `calls` in the annotation of a behavior."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """State and helpers shared by the conversion: the project, its services' Kubernetes names, and notes for the user."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterable, Iterator, Mapping
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Converts a whole project in file order: first the objects that a service refers to, then its workload."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from itertools import combinations

@@ -4,8 +4,6 @@ The tables list what is converted, and every other key that differs from its def
 added to the schema cannot be dropped silently. Keys are dotted paths without list indices and user-chosen names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from functools import cache
 

@@ -4,8 +4,6 @@ Docker resolves that name to the container at once. In Kubernetes it leads to th
 the check has passed. The name often is a program, a user or a database too, so only the positions of a host count.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 

@@ -1,7 +1,5 @@
 """Converts `deploy`: resource requests and limits, node placement and the update strategy."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Builds the Pod of a service: its container, its volumes, and init containers that wait for its dependencies."""
 
-from __future__ import annotations
-
 import base64
 import posixpath
 import re

@@ -1,7 +1,5 @@
 """Published ports: a cluster opens no port on the user's machine, so each becomes a `kubectl port-forward` command."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 from itertools import count
 

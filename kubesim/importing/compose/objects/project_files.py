@@ -1,7 +1,5 @@
 """Reads a mounted file or directory of a project as the content of a ConfigMap."""
 
-from __future__ import annotations
-
 import base64
 import re
 import stat

@@ -1,7 +1,5 @@
 """The base class of all mappings in a Compose file, and the types of their values."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_validator

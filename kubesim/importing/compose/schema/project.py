@@ -1,7 +1,5 @@
 """The top-level fields of a Compose file."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Annotated, Any
 

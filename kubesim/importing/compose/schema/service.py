@@ -1,7 +1,5 @@
 """The fields of a service."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Annotated, Any, Literal
 

@@ -6,8 +6,6 @@ This module imports `cryptography`, which is slow to load and missing in the bro
 Upstream: generateKeyAndProof in pkg/kubelet/podcertificate.
 """
 
-from __future__ import annotations
-
 import asyncio
 from functools import cache
 from hashlib import shake_256

@@ -8,8 +8,6 @@ Upstream: pkg/kubelet/podcertificate, which has a state machine and checks it ev
 has a task. Left out: certificates for volumes that no container mounts.
 """
 
-from __future__ import annotations
-
 import asyncio
 from base64 import b64encode
 from collections.abc import Callable

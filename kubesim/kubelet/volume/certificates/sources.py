@@ -6,8 +6,6 @@ that sync, so a change schedules it.
 Upstream: collectData in pkg/volume/projected. Left out: a failed update is reported once, not at every sync.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 

@@ -3,8 +3,6 @@
 Upstream: pkg/kubelet/clustertrustbundle. Left out: upstream shuffles the certificates, and caches the result.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 from functools import cached_property, partial

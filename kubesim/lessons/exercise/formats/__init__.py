@@ -1,7 +1,5 @@
 """Reads exercises in other tools' formats: `task.yaml`, an exam's `assessment.json`, Killercoda's `index.json`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubesim.lessons.exercise.formats import assessment_json, index_json, task_yaml

@@ -10,8 +10,6 @@ These fields and neighbouring files are read:
     config.json                     lab, which is its name, and workerNodes
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Typed access to the fields of other tools' files, with checks that the files they refer to exist."""
 
-from __future__ import annotations
-
 import codecs
 import re
 from collections.abc import Mapping

@@ -13,8 +13,6 @@ The `<details>` blocks of a text are hints, or the solution if their summary say
 directory are copied; other targets would be on the user's machine.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

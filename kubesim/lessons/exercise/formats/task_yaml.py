@@ -9,8 +9,6 @@
 if it is `disabled`. If a task has a verifier and `expect`, both must pass; k8s-ai-bench requires only one.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -5,8 +5,6 @@ Exit code 0 is the best result of a container, so the real program can only lowe
 containers need its work.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ A goal does if it is about that container's output, or the status of its Pod or 
 It does not if it holds, or fails, whatever the result is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

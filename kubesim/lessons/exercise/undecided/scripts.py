@@ -3,8 +3,6 @@
 The script is not run. A word with a variable stands for any name.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

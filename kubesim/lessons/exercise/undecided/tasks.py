@@ -1,7 +1,5 @@
 """Marks the undecided goals of a task in another tool's format, whose checks are scripts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 

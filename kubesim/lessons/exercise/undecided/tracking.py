@@ -3,8 +3,6 @@
 A result is unknown if the runtime has recorded a doubt about that container.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 import msgspec

@@ -1,7 +1,5 @@
 """The chart of a PodDisruptionBudget: a column of its healthy Pods after each change, against their minimum."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The chart of a cluster's size: what all Pods request against what all nodes offer, and the number of nodes."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 
 from msgspec.structs import replace

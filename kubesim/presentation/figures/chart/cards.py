@@ -1,7 +1,5 @@
 """The cards beside a chart: a workload or nodes, with their Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

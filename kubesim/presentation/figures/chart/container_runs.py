@@ -3,8 +3,6 @@
 The curve of a static Pod ends when its mirror Pod is deleted, until the runtime records another.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from itertools import groupby, pairwise

@@ -1,7 +1,5 @@
 """The text alternative of a chart."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.presentation.figures.chart.history import value_at

@@ -1,7 +1,5 @@
 """The figure `chart`: passes each moment to the histories of all subjects, and chooses the subject to draw."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, override
 

@@ -1,7 +1,5 @@
 """Bounded histories of values and periods, from which plots over time are built."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Sequence
 

@@ -1,7 +1,5 @@
 """The chart of memory: containers against their request and limit, and a node's Pods against its eviction threshold."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """The chart of a ResourceQuota: for each resource, the Pods that use it are stacked below its hard limit."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """The chart of a workload's replicas, below the metrics of its HorizontalPodAutoscaler."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """The plot of the requests that a scenario's `traffic` sends, and of those that fail."""
 
-from __future__ import annotations
-
 from collections import deque
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """The state of the figure `chart`. It is the same for all subjects: plots, and cards with the Pods that they count."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Observes a run, and assembles the state, the messages and the text alternative of the figure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, override
 

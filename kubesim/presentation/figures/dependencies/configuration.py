@@ -4,8 +4,6 @@ A variable and a `subPath` file are copied when the container is created, and ot
 A `subPath` of a projected volume is drawn for each source, and as missing for those that do not have the file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Collects the items and links of one state, starting with the nodes and their Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.phrases import pluralize

@@ -1,7 +1,5 @@
 """Draws each container's image on its node, and the registry from which the kubelet pulls it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from itertools import product

@@ -1,7 +1,5 @@
 """Gives each item a place in its row, which it keeps from one state to the next."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import count
 

@@ -1,7 +1,5 @@
 """The objects that Pods refer to, as far as they are recorded, and the earlier data of ConfigMaps and Secrets."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """Draws a Pod's latest request to the API server, and the chain from its ServiceAccount through bindings to roles."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.stored import Object

@@ -1,7 +1,5 @@
 """What has happened to each existing Pod: when the kubelet read its dependencies, and what it waits for."""
 
-from __future__ import annotations
-
 from collections import deque
 from functools import cached_property
 

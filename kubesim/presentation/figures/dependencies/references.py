@@ -1,7 +1,5 @@
 """Reads from a Pod's spec what it needs, and how its containers use it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from posixpath import normpath
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Chooses the topic of the figure, and the Pods and nodes that it has room for."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.presentation.figures.cluster_state import WORKLOAD_KINDS, ClusterState, kind_of, node_of

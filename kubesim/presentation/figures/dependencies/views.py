@@ -1,7 +1,5 @@
 """The state of the figure: items in rows, and the links between them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Draws PersistentVolumeClaims above their disks, the nodes to which those are attached, and a StatefulSet's names."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

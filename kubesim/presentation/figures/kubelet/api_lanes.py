@@ -1,7 +1,5 @@
 """The group of the API server: the status that it has shown for nodes and Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec.structs import replace

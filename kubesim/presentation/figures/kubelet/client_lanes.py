@@ -1,7 +1,5 @@
 """The group of the clients: when the requests of a scenario's `traffic` have succeeded, and when they have failed."""
 
-from __future__ import annotations
-
 from kubesim.api.traffic import CLIENT_REQUEST
 from kubesim.history.moment_order import Moment
 from kubesim.presentation.figures.kubelet.container_history import change, close

@@ -1,7 +1,5 @@
 """Follows a recording, and keeps the recent history of each Pod, Job and node."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 
 import msgspec

@@ -3,8 +3,6 @@
 Recordings of real clusters and of earlier releases have no such records. Their runs come from the Pod's status.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """The figure itself: its state, its messages, and its values and text alternative."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, cast, override
 

@@ -1,7 +1,5 @@
 """The groups of the Job controller and the CronJob controller: a bar for each Pod of a Job, or Job of a CronJob."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta

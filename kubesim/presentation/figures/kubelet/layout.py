@@ -1,7 +1,5 @@
 """Chooses the period that the axis shows, and keeps it and the places of the lanes the same between states."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from itertools import groupby

@@ -1,7 +1,5 @@
 """The groups of the nodes: a kubelet, and a lane for each container. They show what is true, whatever the API says."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

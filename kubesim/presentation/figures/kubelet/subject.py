@@ -1,7 +1,5 @@
 """Chooses the Pods, nodes and Jobs that the figure draws."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import chain
 

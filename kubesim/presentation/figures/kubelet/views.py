@@ -1,7 +1,5 @@
 """What the page draws: groups of lanes on one time axis. All times are seconds since the start of the run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal
 

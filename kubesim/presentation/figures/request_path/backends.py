@@ -1,7 +1,5 @@
 """The Services and their Pods: selectors against labels, and target ports against open ports."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from difflib import SequenceMatcher
 

@@ -1,7 +1,5 @@
 """Assembles the state of the figure, and the messages of a request that travels."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, override
 

@@ -1,7 +1,5 @@
 """Removes from a state what would answer a question, or what a lesson reveals later."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from msgspec.structs import replace

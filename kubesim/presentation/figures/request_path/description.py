@@ -1,7 +1,5 @@
 """The text alternative of the figure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubesim.phrases import pluralize

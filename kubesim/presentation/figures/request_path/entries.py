@@ -1,7 +1,5 @@
 """The hops before a Service: DNS, the rules of an ingress controller, a load balancer and node ports."""
 
-from __future__ import annotations
-
 from kubesim.api.meta import field
 from kubesim.api.services import balancer_addresses
 from kubesim.presentation.figures.cluster_state import ClusterState, kind_of

@@ -1,7 +1,5 @@
 """Adds the NetworkPolicies that isolate the drawn Pods, and compares their rules with the clients' labels."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 

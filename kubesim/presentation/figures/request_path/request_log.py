@@ -1,7 +1,5 @@
 """Keeps the latest requests of each client, with the objects that had their addresses at the time."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The rows of results below the figure: the period that they share, and whether a row has only a sample of it."""
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Sequence

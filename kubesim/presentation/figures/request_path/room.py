@@ -1,7 +1,5 @@
 """Reserves places for everything that some states show, so that nothing moves between them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace

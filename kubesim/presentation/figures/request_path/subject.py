@@ -1,7 +1,5 @@
 """Chooses the Services, the clients and the requests that the figure is about."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 

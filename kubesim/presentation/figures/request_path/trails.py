@@ -1,7 +1,5 @@
 """Translates the recorded hop and reason of a request into a part of the figure and a few words."""
 
-from __future__ import annotations
-
 from kubesim.api.attempts import LISTENS_ON, NO_PROCESS, NO_SERVICE_PORT, QUEUE_FULL, STILL_STARTING
 from kubesim.api.traffic import (
     AT_CALLER,

@@ -1,7 +1,5 @@
 """The state of the figure, as web/page/figures/request_path/types.js receives it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal
 

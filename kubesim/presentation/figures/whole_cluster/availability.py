@@ -1,7 +1,5 @@
 """How many Pods of a row are ready, and the word that sums this up."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 

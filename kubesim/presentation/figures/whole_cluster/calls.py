@@ -1,7 +1,5 @@
 """The messages of the whole-cluster figure: requests to the API server, and their errors."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """What the whole-cluster figure shows about custom resources: a missing controller, and a value above a maximum."""
 
-from __future__ import annotations
-
 import re
 
 from msgspec.structs import replace

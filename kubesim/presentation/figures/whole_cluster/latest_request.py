@@ -3,8 +3,6 @@
 A single request travels, and replaces the previous one. Steady traffic never travels, and is shown only while it fails.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import NamedTuple
 

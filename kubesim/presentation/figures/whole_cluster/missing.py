@@ -1,7 +1,5 @@
 """Finds the objects that Pods wait for, but that do not exist. The figure `dependencies` has the details."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 from msgspec.structs import replace

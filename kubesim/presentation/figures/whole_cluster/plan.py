@@ -1,7 +1,5 @@
 """Chooses one layout of the whole-cluster figure for all states of a lesson, or for a live cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 from msgspec.structs import replace

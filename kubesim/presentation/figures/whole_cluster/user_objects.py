@@ -1,7 +1,5 @@
 """Distinguishes the objects that a user has created from those of Kubernetes itself."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from http import HTTPStatus
 from typing import Any

@@ -1,7 +1,5 @@
 """Finds, in an answer of `why`, the waits that lead from an object through one decision to its root cause."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import takewhile
 

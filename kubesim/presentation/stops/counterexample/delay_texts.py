@@ -3,8 +3,6 @@
 They do not call the failure a race, because a wait of the test may merely be too short.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.meta import controller_of, field

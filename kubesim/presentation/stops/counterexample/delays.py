@@ -4,8 +4,6 @@ A latency delays many messages. The recording shows which of them were under way
 which one broke the property. So the choice is a heuristic, and its texts state only these facts.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left, bisect_right
 from collections.abc import Collection, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Says what the test's actions have set and changed, because a page shows neither their files nor their patches."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from itertools import groupby

@@ -1,7 +1,5 @@
 """Divides a whole run into episodes: the test's actions and the components' news, each with its repetitions."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import override

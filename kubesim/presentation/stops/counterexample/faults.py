@@ -1,7 +1,5 @@
 """Lists the faults of a counterexample that has several, because each reason for its failure names only one."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Limits of rules that their texts do not state, because they only matter to a reader who expects otherwise."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Finds where a kubelet has read a ConfigMap or Secret for a Pod, which is when a stale copy matters."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Explains where the Pods of a run were placed: each binding, and a skew that remains in the end."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 import msgspec

@@ -1,7 +1,5 @@
 """Names Pods in the sentences of a stop, where a letter stands for the Pod that has a name at that moment."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.stored import Stored

@@ -1,7 +1,5 @@
 """The stops of a counterexample that needs a delay: the stale cache or the slow write, and the cause."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

@@ -1,7 +1,5 @@
 """Arranges the moments of a counterexample that the search for races has found."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.stored import Object

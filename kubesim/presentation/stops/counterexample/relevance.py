@@ -1,7 +1,5 @@
 """Rates objects and sentences by how closely they concern what a test read and claimed."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import NamedTuple

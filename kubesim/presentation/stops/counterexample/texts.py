@@ -1,7 +1,5 @@
 """The words of a counterexample's stops, where they say more than those of a lesson's automatic stops."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """Finds the field to change when a Pod or an eviction is blocked, from the root cause that `why` finds."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -4,8 +4,6 @@ The effect depends on what is not simulated, such as the load, the delay of prox
 A liveness probe that allows less time than a stated start is certain to fail, so that is a finding instead.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 

@@ -3,8 +3,6 @@
 A mistake that is certain is a `Mistake`, which becomes a finding. One that is only likely is a warning.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from itertools import combinations, islice
 

@@ -1,7 +1,5 @@
 """Finds the cause and the field to change when the upgrade from the previous release goes wrong."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

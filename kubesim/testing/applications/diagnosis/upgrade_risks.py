@@ -1,7 +1,5 @@
 """Warnings about the changes between two releases that the simulated upgrade cannot show as an outage."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.meta import field

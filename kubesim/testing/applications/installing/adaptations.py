@@ -3,8 +3,6 @@
 `dry_run.py` checks that the API server would also accept the original.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase

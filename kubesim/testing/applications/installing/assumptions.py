@@ -7,8 +7,6 @@ A scenario gets the same state from `cluster: {behavior: BEHAVIOR, addons: insta
 `installation.objects` in their order. The webhooks among them have to wait until their Services answer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Final

@@ -1,7 +1,5 @@
 """Checks with dry runs that adapting a workload hides nothing from validation and admission."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 

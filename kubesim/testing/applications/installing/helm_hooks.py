@@ -3,8 +3,6 @@
 An Argo CD `PreSync` hook counts as `pre-install` and `pre-upgrade`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

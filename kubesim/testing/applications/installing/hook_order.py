@@ -4,8 +4,6 @@ The search applies all objects at once, so this is read from the manifests. An o
 is assumed to exist. Helm is assumed to run without `--wait`, so a workload may need a `post-install` hook.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 

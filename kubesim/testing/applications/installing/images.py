@@ -1,7 +1,5 @@
 """Finds the images that are certainly wrong. Any other name may be a placeholder, or exist in a private registry."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.image_names import is_valid_image

@@ -1,7 +1,5 @@
 """Refuses an application whose test would take too long. docs/reference/limits.md states the limits."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 

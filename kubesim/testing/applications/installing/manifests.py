@@ -1,7 +1,5 @@
 """Reads an application's manifests from files, directories and standard input."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path

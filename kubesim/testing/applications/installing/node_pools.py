@@ -4,8 +4,6 @@ Workloads whose node selectors do not contradict each other share a pool. Each w
 unless it selects nodes by name.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

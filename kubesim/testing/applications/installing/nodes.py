@@ -1,7 +1,5 @@
 """Fits the nodes of a new cluster to an application: sizes each pool, and states the result as assumptions."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ NetworkPolicies are not installed, because the cluster may have further ones and
 does not depend on either.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubesim.api.selectors import label_selector

@@ -4,8 +4,6 @@ These are usually managed separately. A missing ConfigMap or PersistentVolumeCla
 Secret, or a wrong key of a Secret that the manifests fill, is a mistake to be found.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from difflib import ndiff
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 A shared name is no evidence, because a chart gives most of its objects the same name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubesim.api.stored import Object

@@ -1,7 +1,5 @@
 """Infers the namespace of a Helm release. `helm template --namespace` reaches only the templates that use it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 A similar name alone is no evidence: `db-1` and `db-2`, or `app-tls` and `app-mtls`, are different Secrets.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Selects the objects of an application that are installed, as `helm install` would, and says what is left out."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Finds the custom resources that stand for Pods. Their controllers do not run, so these Pods are not tested."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubesim.api.stored import Object

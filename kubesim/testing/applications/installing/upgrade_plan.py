@@ -1,7 +1,5 @@
 """Decides what an upgrade from one release to the next applies and deletes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

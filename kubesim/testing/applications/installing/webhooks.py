@@ -4,8 +4,6 @@ A webhook's program is assumed to accept every object. What is tested is whether
 so it is called only for Pods and ReplicaSets.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Reads from an application's manifests what its Pods need from nodes: labels, resources and separate nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 

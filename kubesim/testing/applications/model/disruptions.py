@@ -3,8 +3,6 @@
 They use kubectl and the fault injector exactly as the steps of a scenario do, so that a scenario can replay them.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The results of the search: sequences of disruptions, findings and the report."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import StrEnum
 from typing import Literal

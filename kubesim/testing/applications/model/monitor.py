@@ -12,8 +12,6 @@ without a readiness probe as Ready before it listens. NetworkPolicies and traffi
     assert not monitor.outages
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from typing import Self

@@ -4,8 +4,6 @@ A program may listen on a port that its Pod does not declare, so a missing decla
 counts as closed only if other evidence points to a mistake, and its number occurs nowhere in the Pod's configuration.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple

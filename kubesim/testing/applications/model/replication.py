@@ -1,7 +1,5 @@
 """Finds out whether a workload stores data, so that more replicas alone would give separate copies of it."""
 
-from __future__ import annotations
-
 from kubesim.api.stored import Object
 from kubesim.containers.known_images import stores_data
 from kubesim.testing.applications.model.workloads import pod_template

@@ -1,7 +1,5 @@
 """The start time that is assumed for a program. The downtime of a rollout or a drain depends on it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubesim.api.meta import field

@@ -1,7 +1,5 @@
 """The workloads of a cluster that keep Pods running: their Pods, and whether they have reached their desired state."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubesim.api.conditions import is_ready

@@ -1,7 +1,5 @@
 """Decides which findings and warnings are reported: those that are neither accepted nor in the previous release."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 import msgspec

@@ -1,7 +1,5 @@
 """Reads and writes the baseline: a YAML file of accepted findings and warnings that a team keeps in its repository."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from pathlib import Path

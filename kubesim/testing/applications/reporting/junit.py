@@ -1,7 +1,5 @@
 """Presents a report as JUnit XML."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from xml.etree import ElementTree

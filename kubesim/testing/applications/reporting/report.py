@@ -1,7 +1,5 @@
 """Presents the result of a search as text and as JSON data, and saves its findings as scenarios."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Callable, Iterator, Sequence

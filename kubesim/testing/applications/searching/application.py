@@ -1,7 +1,5 @@
 """The application under test: its workloads, the Services whose outages are measured, and its quorums."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 import msgspec

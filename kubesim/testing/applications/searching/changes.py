@@ -4,8 +4,6 @@ The scheduler breaks ties at random, so any change can put the replicas of an un
 that follows was just as possible before, and is not the fault of the change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubesim.api import json_codec

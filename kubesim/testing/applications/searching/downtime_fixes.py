@@ -4,8 +4,6 @@ A rollout is limited by the strategy, a drain by a PodDisruptionBudget, and both
 on other nodes or in other zones protect against a crash.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import NamedTuple

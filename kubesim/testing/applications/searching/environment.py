@@ -4,8 +4,6 @@ Every sequence of the search begins by running this scenario, and a finding is s
 `kubesim run` replays a finding exactly.
 """
 
-from __future__ import annotations
-
 import math
 import shlex
 from collections.abc import AsyncIterator, Iterator, Sequence

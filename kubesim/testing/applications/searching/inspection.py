@@ -1,7 +1,5 @@
 """Turns what a trial observes into findings: a summary, the cause from `why`, the fix, and the steps that replay it."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from typing import Protocol

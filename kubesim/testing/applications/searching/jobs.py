@@ -3,8 +3,6 @@
 A finished Job leaves its Pod behind, and that Pod can block a drain. Only hooks are deleted by the tool that runs them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.conditions import condition

@@ -5,8 +5,6 @@ disruption of one then stands for both. A node or zone whose name occurs in a Po
 A finished Pod counts only if a PodDisruptionBudget selects it: it can block the drain of every node but its own.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 

@@ -4,8 +4,6 @@ The search is breadth-first, so the first sequence that reveals a mistake is a s
 cluster with the same seed. A sequence is extended only if its final placement is not symmetric to an earlier one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Runs disruptions on one cluster, repairs them, and records every action as a step of a scenario."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress

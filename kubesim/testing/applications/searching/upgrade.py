@@ -4,8 +4,6 @@ The upgrade runs twice. With client-side apply, its outages and its rollout are 
 fields differently, so a second run only looks for objects that it rejects in addition.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 

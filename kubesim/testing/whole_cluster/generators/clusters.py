@@ -1,7 +1,5 @@
 """Generates the arguments of a cluster."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Generates kubectl commands for the objects that exist. A command may fail, as a user's may."""
 
-from __future__ import annotations
-
 import shlex
 
 from hypothesis import strategies as st

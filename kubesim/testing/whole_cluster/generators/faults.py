@@ -1,7 +1,5 @@
 """Generates faults of every kind for the hosts and processes of a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

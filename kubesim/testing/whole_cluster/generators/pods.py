@@ -1,7 +1,5 @@
 """Generates the specs of Pods: healthy ones, ones that do not fit, and ones with a flaw."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Generates workloads of every kind, and the Services and policies around them. A run has at most one of each kind."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The progress of nodes: their status, their containers and their disks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.resources import LEASES

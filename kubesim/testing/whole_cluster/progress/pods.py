@@ -1,7 +1,5 @@
 """The progress of single Pods, from scheduling to deletion."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The progress of the objects that follow a set of Pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.testing.checks.settled import is_managed_slice, publishes_ready_pods

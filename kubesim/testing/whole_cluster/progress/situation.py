@@ -1,7 +1,5 @@
 """What the properties of progress know about a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The progress of workloads. A controller may wait for a blocked Pod only where Kubernetes' does."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Properties of the components that delete what others have created."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 

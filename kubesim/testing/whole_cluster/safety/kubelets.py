@@ -1,7 +1,5 @@
 """Properties of the status that kubelets report."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.stored import Object

@@ -1,7 +1,5 @@
 """Properties of the API server, and of the objects that assign something to others."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.quantity import value

@@ -1,7 +1,5 @@
 """Properties of the controllers that count Pods or Jobs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.sim.clock import parse_timestamp

@@ -1,7 +1,5 @@
 """Properties of the controllers that replace Pods in a controlled way."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.testing.whole_cluster.desired import daemon_nodes, ordinal_of, ordinals, scaled, updated_ordinals

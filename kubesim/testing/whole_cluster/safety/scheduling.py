@@ -1,7 +1,5 @@
 """Properties of the scheduler."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Lists the features of the tenant and their properties, and runs their steps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Properties of admission: the API server stores a Pod if and only if the policies of `policies.py` allow it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 

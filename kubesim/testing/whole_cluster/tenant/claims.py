@@ -1,7 +1,5 @@
 """Properties of the volumes and PVCs of `storage.py`: binding, protection and reclaiming."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubesim.api.quantity import value

@@ -1,7 +1,5 @@
 """Pods that the scheduler or a kubelet must not run, and the progress of all Pods of the tenant."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

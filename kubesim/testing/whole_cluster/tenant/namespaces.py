@@ -1,7 +1,5 @@
 """The deletion of the tenant's namespace, with finalizers that delay it, and its properties."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from hypothesis import strategies as st

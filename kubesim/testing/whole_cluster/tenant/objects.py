@@ -1,7 +1,5 @@
 """The namespace `tenant`, and the manifests and commands that its features have in common."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import strategies as st

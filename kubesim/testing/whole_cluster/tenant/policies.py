@@ -1,7 +1,5 @@
 """Generates admission policies of every kind, and Pods that they admit, change or reject."""
 
-from __future__ import annotations
-
 from hypothesis import strategies as st
 
 from kubesim.api.stored import Object

@@ -3,8 +3,6 @@
 Such a Pod declares a constant usage, so the properties can add it up from the objects in etcd.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Generates PersistentVolumes without a provisioner, PVCs that may or may not match them, and Pods with those PVCs."""
 
-from __future__ import annotations
-
 from hypothesis import strategies as st
 
 from kubesim.api.stored import Object

@@ -1,7 +1,5 @@
 """Deployments, ReplicaSets, ReplicationControllers, and the kinds with one or two rules."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Validation of Jobs and of Job updates."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

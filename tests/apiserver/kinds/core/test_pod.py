@@ -1,7 +1,5 @@
 """Pods: initial status, mutable fields and validation."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

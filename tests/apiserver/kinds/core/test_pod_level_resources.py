@@ -1,7 +1,5 @@
 """The defaults of a Pod's `spec.resources`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Caching for Pods of one template saves work and does not change any result."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

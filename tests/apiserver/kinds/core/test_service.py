@@ -1,7 +1,5 @@
 """Services: addresses and ports from the server's pools."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Address, IPv4Network
 from random import Random
 from typing import Any

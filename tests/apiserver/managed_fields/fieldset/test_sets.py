@@ -1,7 +1,5 @@
 """Field set operations, compared with plain Python sets of paths."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

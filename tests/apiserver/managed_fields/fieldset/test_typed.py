@@ -1,7 +1,5 @@
 """Comparing, collecting, checking and merging by type."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -4,8 +4,6 @@ The first argument selects the program. Each accepted command is appended to $ST
 exits with code 64, as the real parsers reject it. With $STAND_IN_PROFILE it acts on that simulated cluster's nodes.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

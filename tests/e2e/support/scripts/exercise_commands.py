@@ -1,7 +1,5 @@
 """Enters commands in the terminal of the browser version. It runs in Pyodide, and so imports only kubesim."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

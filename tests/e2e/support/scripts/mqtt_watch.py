@@ -1,7 +1,5 @@
 """An external MQTT client that subscribes to everything below a topic and prints a line for each message."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys
