@@ -12,6 +12,7 @@ from typing import Any
 
 from kubesim.private_names import UnsupportedVersionWarning, describe_change
 from kubesim.private_names.hypothesis import LIBRARY
+from kubesim.signatures import signature_of
 
 __tracebackhide__ = True
 PURPOSE = "shorten the search of a state machine"
@@ -65,7 +66,7 @@ def _replace_methods(changes: list[str]) -> ExitStack:
 def _replace(undoing: ExitStack, owner: type, name: str, replacement: Callable[..., None]) -> None:
     """The `replacement` takes any arguments, but it has no result for a caller that expects one."""
     method = getattr(owner, name)
-    if inspect.signature(method).return_annotation not in (None, "None", inspect.Signature.empty):
+    if signature_of(method).return_annotation not in (None, "None", inspect.Signature.empty):
         raise TypeError(f"{name} returns a value")
     undoing.callback(setattr, owner, name, method)
     setattr(owner, name, replacement)

@@ -6,7 +6,6 @@ errors are reported together, each with its field path, before the scheduler sta
 Upstream: pkg/scheduler/apis/config/types.go and validation/validation.go.
 """
 
-import inspect
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
@@ -30,6 +29,7 @@ from kubesim.scheduler.config.plugins import ChosenPlugins, PluginFinder, choose
 from kubesim.scheduler.config.problems import ConfigurationError, Problems, join
 from kubesim.scheduler.plugins.registry import Registration
 from kubesim.scheduler.pod_info import DEFAULT_SCHEDULER_NAME
+from kubesim.signatures import signature_of
 
 API_VERSION = "kubescheduler.config.k8s.io/v1"
 KIND = "KubeSchedulerConfiguration"
@@ -203,7 +203,7 @@ def _read_plugin_config(
             keywords[name] = read_arguments(problems, join(here, "args"), name, item.get("args"), make)
     for name, constructor in chosen.makers.items():
         try:
-            inspect.signature(constructor).bind("handle", **keywords.get(name, {}))
+            signature_of(constructor).bind("handle", **keywords.get(name, {}))
         except TypeError as error:
             problems.found.append(f'{path}: initializing plugin "{name}": {error}')
     return keywords

@@ -9,7 +9,6 @@ EBSLimits are ignored.
 Upstream: pkg/scheduler/apis/config/types_pluginargs.go and validation/validation_pluginargs.go.
 """
 
-import inspect
 from collections.abc import Mapping
 from typing import Any
 
@@ -28,6 +27,7 @@ from kubesim.scheduler.config.checks import (
     volume_shape,
 )
 from kubesim.scheduler.config.problems import Problems, join
+from kubesim.signatures import signature_of
 
 ARGS_VERSION = "kubescheduler.config.k8s.io/v1"
 ACTIONS = ("DoNotSchedule", "ScheduleAnyway")
@@ -165,7 +165,7 @@ def _check_together(problems: Problems, path: str, given: Mapping[str, Any], val
 def _custom_plugin_arguments(
     problems: Problems, path: str, plugin: str, values: Mapping[str, Any], make: Any
 ) -> dict[str, Any]:
-    parameters = inspect.signature(make).parameters
+    parameters = signature_of(make).parameters
     takes_any = any(each.kind is each.VAR_KEYWORD for each in parameters.values())
     by_letters = {name.replace("_", "").lower(): name for name in parameters}  # So that `maxCPU` finds `max_cpu`.
     keywords = {}

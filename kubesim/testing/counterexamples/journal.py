@@ -1,7 +1,6 @@
 """Writes down a test's kubectl commands, installations, faults and registry changes as the steps of a scenario."""
 
 import asyncio
-import inspect
 import math
 import re
 import shlex
@@ -28,6 +27,7 @@ from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.manifests import parse_manifests
 from kubesim.kubectl.terminal import StepTerminal
 from kubesim.scenario.traffic import Load
+from kubesim.signatures import signature_of
 from kubesim.sim import Host, Record, because
 from kubesim.sim.loop import nanoseconds
 from kubesim.testing.applications.searching.environment import APPLICATION_FILE, without_secret_values
@@ -216,7 +216,7 @@ class Journal:
 
     def _change_registry(self, method: Callable[..., object], *arguments: object, **named: object) -> object:
         verb = method.__name__
-        values = inspect.signature(method).bind(*arguments, **named).args
+        values = signature_of(method).bind(*arguments, **named).args
         self._add_step(registry=dict(zip((verb, *REGISTRY_ARGUMENTS[verb]), values, strict=False)))
         return method(*arguments, **named)
 

@@ -19,6 +19,7 @@ from kubesim.cluster.kinds import UnknownKindError, kind_named
 from kubesim.cluster.reader import ClusterReader
 from kubesim.history.where import CheckError, target_of
 from kubesim.kubectl import KubectlError, parse_command
+from kubesim.signatures import signature_of
 
 RECENT_SECONDS = 1.0  # Reads that precede the last one by more than this only prepare the test.
 FIELDS_MAX = 20
@@ -102,7 +103,7 @@ class ReadLog:
         result = method(*arguments, **named)
         if not self._note_callers(inspect.currentframe(), is_direct=True):
             return result
-        given = inspect.signature(method).bind(*arguments, **named).arguments
+        given = signature_of(method).bind(*arguments, **named).arguments
         resource = given.get("resource", PODS)
         if isinstance(resource, str):
             self._no_fields.add(resource)

@@ -27,6 +27,7 @@ from kubesim.defaults import EARLIER_DEFAULTS
 from kubesim.kubectl import KubectlError
 from kubesim.runtime import HOLLOW
 from kubesim.scenario.boot_addons import boot_addons
+from kubesim.signatures import signature_of
 from kubesim.sim import Chance, DeadlockError, LivelockError, Process, run
 from kubesim.sim.orders import DelayedOrder, PriorityOrder
 from kubesim.testing import fault as verbs
@@ -527,7 +528,7 @@ def parameters_of(operator: Make) -> list[str]:
     """The names of the operator's required parameters."""
     return [
         each.name
-        for each in inspect.signature(operator).parameters.values()
+        for each in signature_of(operator).parameters.values()
         if each.default is each.empty and each.kind in (each.POSITIONAL_ONLY, each.POSITIONAL_OR_KEYWORD)
     ]
 
@@ -536,7 +537,7 @@ def component(operator: Make, cluster: SimCluster, client: Client) -> Any:
     """Creates the operator: `operator(sim, client)`, or `operator(client)` if it takes one argument."""
     arguments = (client,) if len(parameters_of(operator)) == 1 else (cluster.sim, client)
     try:
-        inspect.signature(operator).bind(*arguments)
+        signature_of(operator).bind(*arguments)
     except TypeError as error:
         raise MistakeError(f"the operator is called with (sim, client) or (client): {error}") from None
     if inspect.iscoroutinefunction(operator):

@@ -18,6 +18,7 @@ from typing import Any, Literal, NoReturn
 from kubesim.api.resources import SERVED, Resource
 from kubesim.api.stored import Object
 from kubesim.phrases import pluralize
+from kubesim.signatures import signature_of
 from kubesim.sim import collecting_rarely
 from kubesim.testing.coverage import COVERED
 from kubesim.testing.custom_kind import CustomKind, custom_kinds
@@ -84,7 +85,7 @@ def simulate(
     webhook_files = [Path(each) for each in ([webhooks] if isinstance(webhooks, str | Path) else webhooks)]
 
     def decorate(test: Test) -> Callable[..., None]:
-        parameters = inspect.signature(test).parameters
+        parameters = signature_of(test).parameters
         strategies = {name: each.default for name, each in parameters.items() if is_strategy(each.default)}
 
         @wraps(test)
@@ -108,14 +109,14 @@ def simulate(
 def check_takes_cluster(test: Test) -> None:
     """Raises MistakeError if the test cannot be called with the argument `cluster`."""
     __tracebackhide__ = True
-    parameters = inspect.signature(test).parameters
+    parameters = signature_of(test).parameters
     if "cluster" not in parameters and not any(each.kind is each.VAR_KEYWORD for each in parameters.values()):
         raise MistakeError(f"the test has no `cluster` parameter: write `async def {test.__name__}(cluster)`")
 
 
 def with_fixtures(play: Callable[..., None], test: Test, strategies: dict[str, Any]) -> Callable[..., None]:
     """Gives the wrapper of a test a signature with only the parameters that the test framework has to supply."""
-    parameters = inspect.signature(test).parameters
+    parameters = signature_of(test).parameters
     fixtures = [each for name, each in parameters.items() if name != "cluster" and name not in strategies]
     del vars(play)["__wrapped__"]
     vars(play).update(__signature__=inspect.Signature(fixtures), is_simulated=True, undecorated=test)
@@ -160,7 +161,7 @@ def exploration_of(explore: Exploration | Literal["all"] | None) -> Exploration 
 def operator_of(given: Callable[..., Any] | str | Sequence[str]) -> Callable[..., Any] | str:
     """Wraps a command or a function without parameters as a program. Any other name refers to a built-in process."""
     if callable(given):
-        return program(given) if inspect.isfunction(given) and not inspect.signature(given).parameters else given
+        return program(given) if inspect.isfunction(given) and not signature_of(given).parameters else given
     if not isinstance(given, str | list | tuple):
         raise MistakeError(f"`operator` must be a class, a function or a command, not a {type(given).__name__}")
     if is_python(given):

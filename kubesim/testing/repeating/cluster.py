@@ -1,6 +1,5 @@
 """The `cluster` of a repeated test: the part of SimCluster that a real cluster can offer."""
 
-import inspect
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Sequence
 from contextlib import suppress
 from functools import partial
@@ -24,6 +23,7 @@ from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.kubectl.command import Command, parse_words
 from kubesim.kubectl.terminal import Terminal
 from kubesim.kubelet import NodeConfig
+from kubesim.signatures import signature_of
 from kubesim.sim import Faults
 from kubesim.testing.races.lost_time import LostTime
 from kubesim.testing.repeating.limits import only_simulated, why_no_command, why_no_read
@@ -205,5 +205,5 @@ class PortableFaults:
         return partial(self._inject, verb)
 
     def _inject(self, verb: str, /, *arguments: object, **named: object) -> Awaitable[None] | None:
-        bound = inspect.signature(partial(getattr(Faults, verb), None)).bind(*arguments, **named)
+        bound = signature_of(partial(getattr(Faults, verb), None)).bind(*arguments, **named)
         return self._backing.inject(verb, dict(bound.arguments))

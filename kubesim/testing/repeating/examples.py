@@ -14,6 +14,7 @@ from hypothesis.strategies import DataObject
 
 from kubesim.cluster import SimCluster
 from kubesim.private_names.hypothesis import as_given_test, choices_so_far, replaying
+from kubesim.signatures import signature_of
 from kubesim.testing.races.timings import Timing
 from kubesim.testing.repeating.activity import Activity
 from kubesim.testing.world import World
@@ -62,7 +63,7 @@ def steps_in(printed: list[str]) -> list[str]:
 
 def fixed_arguments(item: pytest.Function) -> dict[str, Any]:
     """The arguments of a `@given` test that are not drawn: its fixtures, and the instance of its class."""
-    names = list(inspect.signature(item.function).parameters)
+    names = list(signature_of(item.function).parameters)
     instance = {names.pop(0): item.instance} if inspect.ismethod(item.obj) else {}
     return instance | {name: item.funcargs[name] for name in names if name in item.funcargs}
 
@@ -77,7 +78,7 @@ def around_examples(test: Any, around: Callable[[Callable[[], None], dict[str, A
 
     @wraps(inner)
     def example(*positional: Any, **named: Any) -> None:
-        arguments = inspect.signature(inner).bind(*positional, **named).arguments
+        arguments = signature_of(inner).bind(*positional, **named).arguments
         test.hypothesis.inner_test = inner
         try:
             around(lambda: inner(*positional, **named), arguments)

@@ -259,6 +259,12 @@ def test_a_plugin_file_can_define_a_dataclass(tmp_path: Path) -> None:
     custom(tmp_path, "plugins: {score: {enabled: [{name: 'own.py:FewestPods'}]}}", head + OWN)
 
 
+def test_the_annotations_of_a_plugin_are_not_evaluated(tmp_path: Path) -> None:
+    source = OWN + "class Typed(FewestPods):\n  def __init__(self, handle: OnlyForMypy): ..."
+    made = custom(tmp_path, "plugins: {score: {enabled: [{name: 'own.py:Typed'}]}}", source)
+    assert type(made.scores[-1].plugin).__name__ == "Typed"
+
+
 def test_the_plugins_of_one_file_share_its_module(tmp_path: Path) -> None:
     source = OWN + "class Other(FewestPods):\n  name = 'Other'"
     made = custom(
