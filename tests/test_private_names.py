@@ -5,6 +5,7 @@ import asyncio
 import importlib
 import sys
 from contextlib import closing
+from enum import Enum
 from types import SimpleNamespace
 
 import pytest
@@ -14,7 +15,13 @@ from hypothesis.stateful import rule
 
 from kubesim.private_names import UnsupportedVersionError, UnsupportedVersionWarning, operator_libraries
 from kubesim.private_names.grpclib import protocol_factory
-from kubesim.private_names.hypothesis import changed_settings, functions_of_steps, postpone_initializers
+from kubesim.private_names.hypothesis import (
+    Choices,
+    changed_settings,
+    functions_of_steps,
+    has_explicit_examples,
+    postpone_initializers,
+)
 from kubesim.private_names.pytest import is_overridden, unreported_runner
 from kubesim.testing import ClusterMachine
 from kubesim.testing.world import World
@@ -81,6 +88,24 @@ def test_a_failure_says_why_its_counterexample_was_not_saved(monkeypatch):
     monkeypatch.delattr("hypothesis.control.current_build_context")
     with pytest.raises(AssertionError, match=r"(?s)the property.*last events.*cannot save a counterexample"):
         seeded(fails)()
+
+
+def test_a_renamed_list_of_explicit_examples_does_not_skip_their_races(monkeypatch):
+    test = given(st.none())(lambda value: None)
+    assert not has_explicit_examples(test)
+    monkeypatch.setattr("hypothesis.example.__call__", lambda _, test: test)
+    with pytest.raises(UnsupportedVersionError, match="search for races with hypothesis"):
+        has_explicit_examples(test)
+
+
+@pytest.mark.parametrize("outcome", ["has_passed", "has_failed", "was_rejected"])
+def test_a_renamed_status_of_an_example_is_reported(monkeypatch, outcome):
+    examples = []
+    seeded(given(st.none())(lambda _: examples.append(Choices())))()
+    assert getattr(examples[0], outcome) == (outcome == "has_passed")
+    monkeypatch.setattr("hypothesis.internal.conjecture.data.Status", Enum("Status", "RENAMED"))
+    with pytest.raises(UnsupportedVersionError, match="search for races with hypothesis"):
+        getattr(examples[0], outcome)
 
 
 def test_a_test_still_runs_without_the_optional_names_of_hypothesis():
