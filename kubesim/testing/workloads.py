@@ -1,4 +1,4 @@
-"""Hypothesis strategies for workloads, PodDisruptionBudgets and user actions, and checks that they have converged.
+"""Hypothesis strategies for workloads, PodDisruptionBudgets and user actions.
 
 Use them with `@given(workloads(), fault_schedules(nodes=3))`.
 """
@@ -8,10 +8,7 @@ from typing import Any, NamedTuple
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
-from kubesim.api.conditions import condition, is_ready
-from kubesim.api.resources import DAEMON_SETS, DEPLOYMENTS, JOBS, NODES, PODS, STATEFUL_SETS
 from kubesim.api.stored import Object
-from kubesim.cluster import SimCluster
 
 REPLICAS_MAX = 4
 CPU = "50m"
@@ -122,40 +119,3 @@ def deeds(until_seconds: float = 120, deeds_max: int = 6) -> SearchStrategy[list
         Deed, seconds, st.sampled_from(["evict", "evict", "delete", "scale", "image"]), names, st.integers(0, 4)
     )
     return st.lists(one, max_size=deeds_max).map(sorted)
-
-
-def is_as_wanted(cluster: SimCluster) -> bool:
-    """Whether every workload has reached its desired state, every Job is complete and every node is healthy.
-
-    It is meant for the generated workloads: a DaemonSet must run on every node, and all Pods must be updated.
-    """
-    return (
-        all(is_complete(found.object, found.object["spec"].get("replicas", 1)) for found in cluster.all(DEPLOYMENTS))
-        and all(
-            is_complete(found.object, found.object["spec"].get("replicas", 1)) for found in cluster.all(STATEFUL_SETS)
-        )
-        and all(is_rolled_out(found.object, len(cluster.all(NODES))) for found in cluster.all(DAEMON_SETS))
-        and all(condition(found.object, "Complete").get("status") == "True" for found in cluster.all(JOBS))
-        and all("deletionTimestamp" not in found.object["metadata"] for found in cluster.all(PODS))
-        and all(is_well(found.object) for found in cluster.all(NODES))
-    )
-
-
-def is_complete(workload: Object, wanted: int) -> bool:
-    """Whether a Deployment or StatefulSet has exactly `wanted` Pods, all of them updated and available."""
-    status = workload.get("status") or {}
-    counts = {status.get(name, 0) for name in ("replicas", "readyReplicas", "updatedReplicas", "availableReplicas")}
-    return status.get("observedGeneration") == workload["metadata"]["generation"] and counts == {wanted}
-
-
-def is_rolled_out(daemon: Object, nodes: int) -> bool:
-    """Whether a DaemonSet has a new, available Pod on every node."""
-    status = daemon.get("status") or {}
-    names = ("currentNumberScheduled", "numberReady", "updatedNumberScheduled", "numberAvailable")
-    counts = {status.get(name, 0) for name in names}
-    return status.get("observedGeneration") == daemon["metadata"]["generation"] and counts == {nodes}
-
-
-def is_well(node: Object) -> bool:
-    """Whether a node is Ready and has no taints."""
-    return is_ready(node) and not node["spec"].get("taints")
