@@ -59,4 +59,4 @@ def prose_width(out: TextIO) -> int:
 def wrapped(text: str, width: int, first: str = "", rest: str = "") -> list[str]:
     """Wraps text to `width` characters. `first` is the prefix of the first line, and `rest` that of the others."""
     lines = textwrap.wrap(visible(text), width, initial_indent=first, subsequent_indent=rest, break_on_hyphens=False)
-    return [line.rstrip() for line in lines] or [first]  # Older Pythons leave a space before a word that is too long.
+    return lines or [first]
