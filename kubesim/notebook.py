@@ -42,7 +42,7 @@ from kubesim.scheduler.framework.interface import Plugin
 from kubesim.serve.control.why import explain_object
 from kubesim.sim import Record, SimLoop
 from kubesim.sim.simulation import resume, virtual_loop
-from kubesim.testing.story import Story
+from kubesim.testing.test_run.failure_timeline import Story
 from kubesim.web import report_of
 from kubesim.why.answer_text import lines_of, sections_of
 

@@ -21,7 +21,7 @@ from kubesim.site.browser.journal import Start
 from kubesim.testing import simulate
 from kubesim.testing.applications.installing.nodes import ClusterShape
 from kubesim.testing.applications.searching.environment import Environment
-from kubesim.testing.world import World
+from kubesim.testing.test_run.world import World
 from tests.serve.daemon.service import serve
 from tests.site.browser.page import Page
 

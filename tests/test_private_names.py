@@ -24,7 +24,7 @@ from kubesim.private_names.hypothesis import (
 )
 from kubesim.private_names.pytest import is_overridden, unreported_runner
 from kubesim.testing import ClusterMachine
-from kubesim.testing.world import World
+from kubesim.testing.test_run.world import World
 from tests.private_names import definitions, foreign_names, inherited_private_names
 from tests.seeding import run_state_machine, seeded
 

@@ -24,7 +24,7 @@ TESTING = (
     "simulate", "crd", "program", "kopf_operator", "always", "never", "eventually", "until", "leads_to",
     "install_application", "service_answers", "stays_available", "survives", "availability.rollout",
     "availability.drain", "availability.crash", "availability.zone_loss", "checked_cluster", "executable",
-    "tested_cluster.TestedCluster.traffic", "traffic.Clients", "ClusterMachine", "WholeClusterMachine",
+    "test_run.cluster.TestedCluster.traffic", "traffic.Clients", "ClusterMachine", "WholeClusterMachine",
 )  # fmt: skip
 INTERNAL = (
     "Clients.doubts",

@@ -10,7 +10,7 @@ from kubesim.labs.run import LAB
 from kubesim.sim import Record
 
 if TYPE_CHECKING:
-    from kubesim.testing.recorder import ClusterRecorder
+    from kubesim.testing.test_run.recorder import ClusterRecorder
 
 
 class Recorder:
@@ -22,7 +22,9 @@ class Recorder:
 
     def start(self, cluster: SimCluster) -> None:
         """Records the current objects, and everything that happens from now on."""
-        from kubesim.testing.recorder import ClusterRecorder  # It imports the schema of scenarios, which is slow.
+        from kubesim.testing.test_run.recorder import (
+            ClusterRecorder,  # It imports the schema of scenarios, which is slow.
+        )
 
         # The narration of the report already has the programs' writes.
         self._recorder = ClusterRecorder(cluster, self._title, omitted_styles=[REQUEST])

@@ -27,8 +27,8 @@ from kubesim.labs.results import Crash
 from kubesim.labs.run_log import RunLog
 from kubesim.labs.submission import Submission
 from kubesim.labs.watchdog import MESSAGE as ENDLESS_LOOP_MESSAGE
-from kubesim.testing.errors import ExitError, MistakeError, PanicError
-from kubesim.testing.hosting.programs import Program, isolated_imports, program_factory
+from kubesim.testing.operators.hosting.programs import Program, isolated_imports, program_factory
+from kubesim.testing.test_run.errors import ExitError, MistakeError, PanicError
 
 if TYPE_CHECKING:
     from kubesim.labs.student_executable import StudentExecutable

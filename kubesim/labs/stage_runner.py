@@ -21,13 +21,13 @@ from kubesim.labs.watchdog import Interrupted, Watchdog
 from kubesim.sim import run as run_simulation
 from kubesim.sim.orders import DelayedOrder
 from kubesim.sim.threads import BlockedError
-from kubesim.testing.conditions import PRESENT
-from kubesim.testing.errors import BrokenInvariantError, ThreadCrashError
-from kubesim.testing.fault import ORDER, Fault, InjectionPoints
-from kubesim.testing.fault_search.operator_process import OperatorProcess
-from kubesim.testing.fault_search.play import order_of
-from kubesim.testing.others import RecoveringCluster
-from kubesim.testing.story import Story
+from kubesim.testing.conditions.over_time import PRESENT
+from kubesim.testing.operators.fault_search.operator_process import OperatorProcess
+from kubesim.testing.operators.fault_search.play import order_of
+from kubesim.testing.operators.injection.injection_points import ORDER, Fault, InjectionPoints
+from kubesim.testing.operators.injection.other_components import RecoveringCluster
+from kubesim.testing.test_run.errors import BrokenInvariantError, ThreadCrashError
+from kubesim.testing.test_run.failure_timeline import Story
 
 SEED = 1
 

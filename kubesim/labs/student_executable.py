@@ -10,10 +10,10 @@ from kubesim.client.client import Client
 from kubesim.labs.errors import ENDLESS_LOOP, LabError, RuleViolationError
 from kubesim.labs.submission import Executable, Submission
 from kubesim.system.child_clock import why_unavailable
-from kubesim.testing.errors import BrokenInvariantError, ExitError, MistakeError, PanicError
-from kubesim.testing.hosting.child_output import PANICS, Output
-from kubesim.testing.hosting.executables import check_cluster_access, find_executable
-from kubesim.testing.hosting.external_program import ExternalProgram
+from kubesim.testing.operators.hosting.child_output import PANICS, Output
+from kubesim.testing.operators.hosting.executables import check_cluster_access, find_executable
+from kubesim.testing.operators.hosting.external_program import ExternalProgram
+from kubesim.testing.test_run.errors import BrokenInvariantError, ExitError, MistakeError, PanicError
 
 REAL_TIME = 1.0  # The program keeps the real clock, and the deadlines of a stage apply to its timers.
 OUTPUT_CHARACTERS_KEPT = 50_000

@@ -18,9 +18,9 @@ from kubesim.labs.definition import Lab, StudentProgram
 from kubesim.labs.errors import LabError
 from kubesim.system import IS_WINDOWS, processes
 from kubesim.system.files import with_slashes
-from kubesim.testing.errors import MistakeError
-from kubesim.testing.hosting.commands import ASSIGNMENT
-from kubesim.testing.hosting.executables import is_python, parse_command
+from kubesim.testing.operators.hosting.commands import ASSIGNMENT
+from kubesim.testing.operators.hosting.executables import is_python, parse_command
+from kubesim.testing.test_run.errors import MistakeError
 
 CONFIG_FILE = "kubesim-lab.yaml"
 BUILD_DIRECTORY = ".kubesim-lab-build"

@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from kubesim.history.narration.events import Line, What
 from kubesim.labs.results import TimelineLine
 from kubesim.labs.run import Run
-from kubesim.testing.program_output import LINE_LENGTH_MAX
-from kubesim.testing.story import is_program_output, last_lines
+from kubesim.testing.operators.hosting.program_output import LINE_LENGTH_MAX
+from kubesim.testing.test_run.failure_timeline import is_program_output, last_lines
 
 TIMELINE_LINES = 14
 OMITTED = "omitted"  # The style of a line that says what the timeline leaves out.

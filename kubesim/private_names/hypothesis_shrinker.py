@@ -80,7 +80,7 @@ class StepShrinker:
         return len(steps) <= PAIRED_STEPS_MAX and any(map(self._try_steps, proposals))
 
     def _delete_latencies(self) -> None:
-        """Each is a pair of choices, after two others and before a last one; see `kubesim.testing.races.choices`."""
+        """Each is a pair of choices, after two others and before a last one; see `properties/races/choices.py`."""
         start = 2
         while start + 2 < min((span.start for span in self._spans_of_steps()), default=0):
             if not self._try_replacing(start, start + 2):

@@ -24,10 +24,10 @@ from kubesim.testing.applications.model.monitor import Outage, OutageMonitor, an
 from kubesim.testing.applications.searching.application import Application, find_workloads
 from kubesim.testing.applications.searching.placement import placement_of
 from kubesim.testing.applications.searching.trial import Trial
-from kubesim.testing.awaits import must_be_awaited
-from kubesim.testing.conditions import current_scope, must_be_decided, present
-from kubesim.testing.counterexamples.journal import journal_of
-from kubesim.testing.errors import BrokenInvariantError, MistakeError
+from kubesim.testing.conditions.over_time import current_scope, must_be_decided, present
+from kubesim.testing.properties.counterexamples.journal import journal_of
+from kubesim.testing.test_run.errors import BrokenInvariantError, MistakeError
+from kubesim.testing.test_run.missing_awaits import must_be_awaited
 
 NOT_ENTERED = "`stays_available` checked nothing; write `with stays_available(...):`"
 # pytest leaves this module out of the traceback of a failure whose message is complete.

@@ -10,8 +10,8 @@ from itertools import chain, islice, takewhile, zip_longest
 from random import Random
 
 from kubesim.sim import Chance
-from kubesim.testing import fault as verbs
-from kubesim.testing.fault import Fault, Faults, InjectionPoints
+from kubesim.testing.operators.injection import injection_points as verbs
+from kubesim.testing.operators.injection.injection_points import Fault, Faults, InjectionPoints
 
 WRITES_MAX = 200  # Per run; later writes are usually repetitions.
 ORDERS = 1_000_000

@@ -13,10 +13,10 @@ from kubesim.scenario.schema import Traffic
 from kubesim.scenario.traffic import NO_SENDER, Load, RequestResult
 from kubesim.sim import Tasks
 from kubesim.sim.doubts import Doubt
-from kubesim.testing.awaits import must_be_awaited
-from kubesim.testing.broken_conditions import calling_line
-from kubesim.testing.errors import MistakeError
-from kubesim.testing.watched_cluster import WatchedCluster
+from kubesim.testing.conditions.explaining import calling_line
+from kubesim.testing.test_run.cluster_watches import WatchedCluster
+from kubesim.testing.test_run.errors import MistakeError
+from kubesim.testing.test_run.missing_awaits import must_be_awaited
 
 Rate = float | Sequence[tuple[float, float]]
 

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from kubesim.history.recording.moments import PROGRAM
 from kubesim.labs import Run
 from kubesim.labs.run import crash_violation
-from kubesim.testing.program_output import ProgramOutput
+from kubesim.testing.operators.hosting.program_output import ProgramOutput
 
 from .model import CompactedError, ConflictError
 

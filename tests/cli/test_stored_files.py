@@ -18,7 +18,7 @@ from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.scenario import load_scenario
 from kubesim.scenario.defaults import settings_of
 from kubesim.site.browser.links import unpack
-from kubesim.testing.sweep_results import read_results
+from kubesim.testing.sweeps.results import read_results
 from kubesim.web import data_of
 from kubesim.web.rule_sources import rule_modules, rule_sources
 from tests.cli.conftest import Call

@@ -9,8 +9,8 @@ from click.testing import CliRunner
 from kubesim.cli.learn.run import run
 from kubesim.cluster import SimCluster
 from kubesim.importing.compose import convert, load_project
-from kubesim.testing.sweep import play
-from kubesim.testing.sweep_runs import Planned
+from kubesim.testing.sweeps.execution import play
+from kubesim.testing.sweeps.runs import Planned
 
 FILES = Path(__file__).parents[1] / "golden" / "teacher"
 

@@ -5,7 +5,7 @@ import pytest
 from kubesim.api.errors import InvalidError
 from kubesim.api.resources import CUSTOM_RESOURCE_DEFINITIONS, DEPLOYMENTS, HORIZONTAL_POD_AUTOSCALERS, NODES, PODS
 from kubesim.api.wire import MERGE_PATCH
-from tests.testing.operators import DEFINITION
+from tests.testing.operators.sites import DEFINITION
 
 
 @pytest.mark.parametrize(

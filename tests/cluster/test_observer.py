@@ -6,7 +6,7 @@ from kubesim.cluster import ADMIN, NotReachedError, SimCluster
 from kubesim.cluster.earlier_rules import use_earlier_rules
 from kubesim.notebook import Cluster
 from kubesim.testing import always, eventually, leads_to, never, until
-from kubesim.testing.errors import BrokenInvariantError
+from kubesim.testing.test_run.errors import BrokenInvariantError
 
 SETTINGS = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings", "namespace": "default"}}
 

@@ -6,7 +6,7 @@ from kubesim.api.conditions import condition, is_ready
 from kubesim.api.resources import NODES
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import RecordingWriter
-from kubesim.testing.story import Story
+from kubesim.testing.test_run.failure_timeline import Story
 from kubesim.why import ClusterHistory, RecordingHistory
 from kubesim.why.outages import node_outage
 from kubesim.why.standing import standing_of

@@ -17,7 +17,7 @@ from kubesim.labs.errors import LabError
 from kubesim.labs.results import Failure, LabResult, ScoreRow
 from kubesim.labs.run import crash_violation, describe_error
 from kubesim.labs.submission import Config, Submission, read_config, split_command
-from kubesim.testing.errors import ExitError
+from kubesim.testing.test_run.errors import ExitError
 
 WriteProgram = Callable[[str], Path]
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubesim.testing.evidence import OF_TEST
+from kubesim.testing.test_run.evidence import OF_TEST
 
 IMPORTS = """
 import pytest

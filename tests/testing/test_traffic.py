@@ -5,8 +5,8 @@ from contextlib import closing
 import pytest
 
 from kubesim.testing import always, eventually
-from kubesim.testing.errors import MistakeError
-from kubesim.testing.world import World
+from kubesim.testing.test_run.errors import MistakeError
+from kubesim.testing.test_run.world import World
 
 pytest_plugins = ["pytester"]
 

@@ -33,10 +33,10 @@ PROGRAM_IMPORTS = (
     "kubernetes.client.api.coordination_v1_api",
     "kubernetes.client.api.core_v1_api",
     "kubesim.serve.profiles.certificates",
-    "kubesim.testing.hosting.socket_pair_server",
+    "kubesim.testing.operators.hosting.socket_pair_server",
     "time_machine",
 )
-REPORT_IMPORTS = ("kubesim.testing.recorder",)
+REPORT_IMPORTS = ("kubesim.testing.test_run.recorder",)
 RECORDING_MEGABYTES_MAX = 200
 
 

@@ -20,8 +20,8 @@ from kubesim.cli.visible import visible
 from kubesim.phrases import pluralize
 
 if TYPE_CHECKING:
-    from kubesim.testing.fault_search.failure_file import FailureFile
-    from kubesim.testing.fault_search.search import Progress, Search
+    from kubesim.testing.operators.fault_search.failure_file import FailureFile
+    from kubesim.testing.operators.fault_search.search import Progress, Search
 
 ARGUMENTS = "kubesim.arguments"  # A key in a context's meta: the command line, which failure files store.
 MANIFESTS = click.Path(exists=True, path_type=Path)
@@ -125,7 +125,7 @@ def operator(ctx: click.Context, /, output: str, **options: Any) -> None:
     Example:
       kubesim test operator --crd config/crd/bases --apply sample.yaml -- bin/manager
     """
-    from kubesim.testing.fault_search.failure_file import COMMAND
+    from kubesim.testing.operators.fault_search.failure_file import COMMAND
 
     with searching(**options) as search:
         try:
@@ -143,9 +143,9 @@ def operator(ctx: click.Context, /, output: str, **options: Any) -> None:
 
 def replay_failure(recorded: FailureFile, until: float | None) -> int:
     """Replays a failure file of this command, and returns the exit code."""
-    from kubesim.testing.errors import MistakeError
-    from kubesim.testing.fault_search.failure_file import COMMAND
-    from kubesim.testing.fault_search.simulated import replay
+    from kubesim.testing.operators.fault_search.failure_file import COMMAND
+    from kubesim.testing.operators.fault_search.simulated import replay
+    from kubesim.testing.test_run.errors import MistakeError
 
     click.echo(f"replaying {visible(recorded.test)}", err=True)
     try:
@@ -174,9 +174,9 @@ def searching(
     from kubesim.kubectl import KubectlError
     from kubesim.kubectl.manifests import ManifestError
     from kubesim.sim import collecting_rarely
-    from kubesim.testing.errors import MistakeError
-    from kubesim.testing.fault_search.operator_command import OperatorCommand, with_option_names
-    from kubesim.testing.fault_search.search import Search
+    from kubesim.testing.operators.fault_search.operator_command import OperatorCommand, with_option_names
+    from kubesim.testing.operators.fault_search.search import Search
+    from kubesim.testing.test_run.errors import MistakeError
 
     line = ProgressLine()
     try:
@@ -225,7 +225,7 @@ class ProgressLine:
 def print_result(test: str, search: Search, *, has_failed: bool) -> None:
     """Prints the findings or the coverage, and a verdict."""
     from kubesim.sim import SimulationError
-    from kubesim.testing.fault_search.report import report_findings
+    from kubesim.testing.operators.fault_search.report import report_findings
 
     if not has_failed:
         show(str(search.coverage("passed")))
@@ -241,8 +241,8 @@ def print_result(test: str, search: Search, *, has_failed: bool) -> None:
 
 def as_data(test: str, search: Search, *, has_failed: bool) -> dict[str, Any]:
     """The result for `--output json`."""
-    from kubesim.testing.fault_search.operator_command import with_option_names
-    from kubesim.testing.fault_search.report import findings_as_data
+    from kubesim.testing.operators.fault_search.operator_command import with_option_names
+    from kubesim.testing.operators.fault_search.report import findings_as_data
 
     coverage = search.coverage(test).as_data()
     del coverage["text"]
@@ -257,6 +257,6 @@ def as_data(test: str, search: Search, *, has_failed: bool) -> dict[str, Any]:
 
 def show(text: str) -> None:
     """Prints a message of the search, which may contain the operator's output."""
-    from kubesim.testing.fault_search.operator_command import with_option_names
+    from kubesim.testing.operators.fault_search.operator_command import with_option_names
 
     click.echo(visible(with_option_names(text)))

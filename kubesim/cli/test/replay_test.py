@@ -29,7 +29,7 @@ def replay_test(file: Path, until: float | None, pdb: bool) -> None:
     Example:
       kubesim test replay .kubesim/test_website.py-test_website.json --until 30
     """
-    from kubesim.testing.fault_search.failure_file import COMMAND, REPLAY, UNTIL, read_failure
+    from kubesim.testing.operators.fault_search.failure_file import COMMAND, REPLAY, UNTIL, read_failure
 
     try:
         failure = read_failure(file)
@@ -60,7 +60,7 @@ def replay_test(file: Path, until: float | None, pdb: bool) -> None:
 
 def is_own_test(file: Path, root: Path, source: Path) -> bool:
     """Whether a test of the current project has saved the failure. One from a bug report can name any file."""
-    from kubesim.testing.fault_search.failure_file import FOLDER
+    from kubesim.testing.operators.fault_search.failure_file import FOLDER
 
     is_saved_here = any(is_inside(file, directory / FOLDER) for directory in (Path.cwd(), root))
     return is_saved_here and os.path.isfile(source) and is_inside(source, root)

@@ -22,7 +22,7 @@ from kubesim.phrases import pluralize
 
 if TYPE_CHECKING:
     from kubesim.scenario import Loaded
-    from kubesim.testing.sweep_runs import Chunk, Outcome, Planned
+    from kubesim.testing.sweeps.runs import Chunk, Outcome, Planned
 
 CAUSES_MAX = 10
 SEEDS = 100
@@ -103,8 +103,8 @@ def sweep(
       kubesim sweep failure-timers --vary toleration=30,45,60 --seeds 4
       kubesim sweep tests/test_website.py::test_website --seeds 200 --resume
     """
-    from kubesim.testing.sweep_results import as_line
-    from kubesim.testing.sweep_runs import RUNS_OF_A_CHUNK
+    from kubesim.testing.sweeps.results import as_line
+    from kubesim.testing.sweeps.runs import RUNS_OF_A_CHUNK
 
     if plot is not None:
         check_report_path(plot)
@@ -139,8 +139,8 @@ def plan_runs(
 ) -> tuple[list[Planned], bool]:
     """Returns the runs, and whether the target is an experiment."""
     from kubesim.scenario import ScenarioError
-    from kubesim.testing.sweep import is_test
-    from kubesim.testing.sweep_runs import plan
+    from kubesim.testing.sweeps.execution import is_test
+    from kubesim.testing.sweeps.runs import plan
 
     if is_test(target) and untrusted:
         raise click.UsageError(f"{target} is a test and runs Python on this machine; --untrusted forbids that")
@@ -163,7 +163,7 @@ def check_test_settings(vary: Mapping[str, Sequence[str]]) -> None:
     """Raises a UsageError for a value that is not YAML, which would end pytest with an internal error."""
     from yaml import YAMLError
 
-    from kubesim.testing.sweep_runs import as_environment
+    from kubesim.testing.sweeps.runs import as_environment
 
     for name, values in vary.items():
         for value in values:
@@ -187,8 +187,8 @@ def load_variants(
     from kubesim.scenario.experiment.settings import settings_in
     from kubesim.scenario.load import RejectedError
     from kubesim.scenario.parameters import CASE
-    from kubesim.testing.sweep import overrides_of
-    from kubesim.testing.sweep_runs import plan
+    from kubesim.testing.sweeps.execution import overrides_of
+    from kubesim.testing.sweeps.runs import plan
 
     path = find_scenario(target)
     note_ignored_directory(target, path)
@@ -208,7 +208,7 @@ def load_variants(
 
 def earlier_results(path: Path, target: str, *, resume: bool, anew: bool) -> list[Outcome]:
     """Reads the results of an earlier sweep, and removes a truncated line from the file."""
-    from kubesim.testing.sweep_results import read_results, write_results
+    from kubesim.testing.sweeps.results import read_results, write_results
 
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -235,7 +235,7 @@ def earlier_results(path: Path, target: str, *, resume: bool, anew: bool) -> lis
 
 def changed_file(target: str, results: Path) -> str:
     """A file of the user's scenario or test that was edited after the results were written; "" if there is none."""
-    from kubesim.testing.sweep_sources import source_files
+    from kubesim.testing.sweeps.sources import source_files
 
     written = results.stat().st_mtime
     return next((file for file in source_files(target) if Path(file).stat().st_mtime > written), "")
@@ -244,9 +244,9 @@ def changed_file(target: str, results: Path) -> str:
 def run_all(target: str, chunks: Iterator[Chunk], jobs: int, dask: str | None) -> Iterator[Outcome]:
     """Yields the outcome of each run as it finishes. A target that cannot run is a usage error."""
     from kubesim.scenario import ScenarioError
-    from kubesim.testing.sweep import play
-    from kubesim.testing.sweep_runs import in_processes, on_dask
-    from kubesim.testing.sweep_sources import source_files
+    from kubesim.testing.sweeps.execution import play
+    from kubesim.testing.sweeps.runs import in_processes, on_dask
+    from kubesim.testing.sweeps.sources import source_files
 
     work = partial(play, target)
     results = in_processes(work, chunks, jobs) if dask is None else on_dask(work, chunks, dask, source_files(target))
@@ -266,8 +266,8 @@ def run_all(target: str, chunks: Iterator[Chunk], jobs: int, dask: str | None) -
 def summarise(target: str, outcomes: Sequence[Outcome], results: Path, *, is_experiment: bool) -> None:
     """Prints the failures by cause, and the metrics."""
     from kubesim.cli.test.sweep_table import experiment_table
-    from kubesim.testing.sweep import is_test
-    from kubesim.testing.sweep_results import causes_of, summaries_of
+    from kubesim.testing.sweeps.execution import is_test
+    from kubesim.testing.sweeps.results import causes_of, summaries_of
 
     causes = causes_of(outcomes)
     failed = sum(cause.times for cause in causes)
@@ -301,8 +301,8 @@ def summarise(target: str, outcomes: Sequence[Outcome], results: Path, *, is_exp
 
 def reproduce_command(target: str, outcome: Outcome) -> str:
     """The command that reproduces one run."""
-    from kubesim.testing.sweep import is_test
-    from kubesim.testing.sweep_runs import SWEEP, as_environment
+    from kubesim.testing.sweeps.execution import is_test
+    from kubesim.testing.sweeps.runs import SWEEP, as_environment
 
     if is_test(target):
         return f"{SWEEP}={shlex.quote(as_environment(outcome.seed, outcome.settings))} pytest {shlex.quote(target)}"
@@ -312,7 +312,7 @@ def reproduce_command(target: str, outcome: Outcome) -> str:
 
 def draw(path: Path, outcomes: Sequence[Outcome], figure: str | None) -> None:
     """Writes the plot of a metric, or of all measurements of an experiment."""
-    from kubesim.testing.sweep_plot import plot
+    from kubesim.testing.sweeps.plot import plot
 
     first = next((name for outcome in outcomes for name in outcome.figures), "")
     default = next((list(outcome.goals) for outcome in outcomes if outcome.goals), [first])

@@ -3,8 +3,8 @@
 import math
 from collections.abc import Sequence
 
-from kubesim.testing.sweep_results import by_settings
-from kubesim.testing.sweep_runs import Outcome
+from kubesim.testing.sweeps.results import by_settings
+from kubesim.testing.sweeps.runs import Outcome
 
 
 def experiment_table(outcomes: Sequence[Outcome]) -> list[str]:

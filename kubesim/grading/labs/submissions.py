@@ -15,8 +15,8 @@ from kubesim.grading.submissions.students import Roster, Student
 from kubesim.labs.errors import LabError
 from kubesim.labs.library import LoadedLab, library
 from kubesim.labs.submission import BUILD_DIRECTORY, CONFIG_FILE, Config, decode_config, is_script
-from kubesim.testing.hosting.commands import INTERPRETER
-from kubesim.testing.hosting.programs import without_python_options
+from kubesim.testing.operators.hosting.commands import INTERPRETER
+from kubesim.testing.operators.hosting.programs import without_python_options
 
 CODE_SUFFIXES = (".py", ".go")
 SUFFIXES = (*CODE_SUFFIXES, ".yaml")

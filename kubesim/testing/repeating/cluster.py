@@ -25,7 +25,7 @@ from kubesim.kubectl.terminal import Terminal
 from kubesim.kubelet import NodeConfig
 from kubesim.signatures import signature_of
 from kubesim.sim import Faults
-from kubesim.testing.races.lost_time import LostTime
+from kubesim.testing.properties.races.lost_time import LostTime
 from kubesim.testing.repeating.limits import only_simulated, why_no_command, why_no_read
 from kubesim.testing.repeating.visibility import (
     API_SERVICE_LISTS,

@@ -15,9 +15,9 @@ from hypothesis.strategies import DataObject
 from kubesim.cluster import SimCluster
 from kubesim.private_names.hypothesis import as_given_test, choices_so_far, replaying
 from kubesim.signatures import signature_of
-from kubesim.testing.races.timings import Timing
+from kubesim.testing.properties.races.timings import Timing
 from kubesim.testing.repeating.activity import Activity
-from kubesim.testing.world import World
+from kubesim.testing.test_run.world import World
 
 __tracebackhide__ = True
 STEPS_MAX = 1_000_000  # The choices of an example end its run.

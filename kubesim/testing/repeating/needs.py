@@ -23,7 +23,7 @@ from kubesim.phrases import pluralize
 from kubesim.scenario import Loaded
 from kubesim.scenario.schema import Fault, Scenario
 from kubesim.sim.latencies import Subject
-from kubesim.testing.counterexamples.scenario import (
+from kubesim.testing.properties.counterexamples.scenario import (
     InexpressibleError,
     NoScenarioError,
     cluster_section,

@@ -16,13 +16,13 @@ from kubesim.compare.real_cluster.drivers.driver import UNDOES
 from kubesim.compare.real_cluster.renaming import QUESTIONS, WRITES, is_cluster_wide
 from kubesim.scenario.schema import Fault
 from kubesim.testing.clusters import QUIET_SECONDS
-from kubesim.testing.conditions import PRESENT, SCOPE, ConditionScope
+from kubesim.testing.conditions.over_time import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.repeating.activity import Activity
 from kubesim.testing.repeating.cluster import PortableCluster
 from kubesim.testing.repeating.limits import NotPortable, only_simulated, why_no_fault, why_no_path, why_no_request
-from kubesim.testing.repeating.places import first_own_line
 from kubesim.testing.repeating.verdict import Ending
-from kubesim.testing.world import World
+from kubesim.testing.test_run.places import first_own_line
+from kubesim.testing.test_run.world import World
 
 SETTLE_SECONDS_MAX = 120
 

@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 
 from kubesim.sim import resume
 from kubesim.sim.latencies import Subject
-from kubesim.testing.counterexamples.saving import FinalRun
-from kubesim.testing.races.timings import MIXTURES_MAX, SINGLES_MAX, Timing, levels_of, timings_to_try
+from kubesim.testing.properties.counterexamples.saving import FinalRun
+from kubesim.testing.properties.races.timings import MIXTURES_MAX, SINGLES_MAX, Timing, levels_of, timings_to_try
 from kubesim.testing.repeating.cluster import PortableCluster
 from kubesim.testing.repeating.real_nodes import NodeLoad
 from kubesim.testing.repeating.rehearsal import Rehearsal, Setting

@@ -9,13 +9,13 @@ from kubesim.cluster.reader import ClusterReader
 from kubesim.compare.real_cluster.drivers import Driver
 from kubesim.phrases import join_names
 from kubesim.sim.latencies import Subject
-from kubesim.testing.races.report import describe_delay, may_be_slow
-from kubesim.testing.races.timings import Timing, subjects_of
+from kubesim.testing.properties.races.report import describe_delay, may_be_slow
+from kubesim.testing.properties.races.timings import Timing, subjects_of
 from kubesim.testing.repeating.cluster import PortableCluster
 from kubesim.testing.repeating.portable_world import PortableWorld
 from kubesim.testing.repeating.real_nodes import NodeLoad, create_placeholders
 from kubesim.testing.repeating.verdict import Ending
-from kubesim.testing.tested_cluster import TestedCluster
+from kubesim.testing.test_run.cluster import TestedCluster
 
 OWN_DELAY = "the test called `late_events`, which does nothing on a real cluster"
 

@@ -14,8 +14,8 @@ from kubesim.compare.real_cluster.session import Options
 from kubesim.phrases import format_duration, pluralize
 from kubesim.private_names.hypothesis import OutOfChoicesError
 from kubesim.sim.clock import wall_seconds
-from kubesim.testing.counterexamples.naming import slug
-from kubesim.testing.races.timings import Timing
+from kubesim.testing.properties.counterexamples.naming import slug
+from kubesim.testing.properties.races.timings import Timing
 from kubesim.testing.repeating.examples import Example, Recorded, steps_in
 from kubesim.testing.repeating.needs import Needs
 from kubesim.testing.repeating.portable_world import PortableWorld

@@ -9,9 +9,9 @@ from typing import Any, NamedTuple
 import pytest
 
 from kubesim.private_names.pytest import run_phase_unreported, run_unreported
-from kubesim.testing.items import is_given
 from kubesim.testing.repeating.examples import around_examples
-from kubesim.testing.world import OPEN_WORLD, WorldFactory
+from kubesim.testing.test_run.pytest_items import is_given
+from kubesim.testing.test_run.world import OPEN_WORLD, WorldFactory
 
 __tracebackhide__ = True
 Around = Callable[[Callable[[], None], dict[str, Any]], None]

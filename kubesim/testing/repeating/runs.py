@@ -4,11 +4,11 @@ from traceback import walk_tb
 
 from kubesim.client.observer import Observer
 from kubesim.cluster import NotReachedError
-from kubesim.testing.counterexamples.naming import COLOURS
-from kubesim.testing.errors import BrokenInvariantError, is_counterexample
-from kubesim.testing.repeating.places import own_lines
+from kubesim.testing.properties.counterexamples.naming import COLOURS
 from kubesim.testing.repeating.portable_world import PortableWorld
 from kubesim.testing.repeating.verdict import Ending, Failure, Run
+from kubesim.testing.test_run.errors import BrokenInvariantError, is_counterexample
+from kubesim.testing.test_run.places import own_lines
 
 MESSAGE_CHARACTERS_MAX = 200
 

@@ -10,11 +10,11 @@ from hypothesis import HealthCheck, Phase, Verbosity, settings
 
 from kubesim.private_names.hypothesis import OutOfChoicesError, as_given_test, changed_settings, choices_so_far
 from kubesim.sim.clock import wall_seconds
-from kubesim.testing.errors import is_finding
 from kubesim.testing.repeating.examples import Example, around_examples, drawn_arguments
 from kubesim.testing.repeating.limits import NotPortable
 from kubesim.testing.repeating.runs import failure_of
 from kubesim.testing.repeating.verdict import Failure
+from kubesim.testing.test_run.errors import is_finding
 
 SEEDS = range(2000, 2006)
 EXAMPLES_MAX = 200

@@ -8,7 +8,7 @@ from kubesim.api.errors import ApiError, TransportError
 from kubesim.api.resources import CONFIG_MAPS
 from kubesim.api.stored import Stored
 from kubesim.cluster import SimCluster
-from kubesim.testing.machine import ClusterMachine
+from kubesim.testing.machines.cluster_machine import ClusterMachine
 
 NAME = "counter"
 READ_SECONDS = 10

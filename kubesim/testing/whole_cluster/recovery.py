@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable
 
 from kubesim.flags.delays import extra_delays
 from kubesim.testing.checks import check_settled
-from kubesim.testing.machine import ClusterMachine
+from kubesim.testing.machines.cluster_machine import ClusterMachine
 from kubesim.testing.whole_cluster import progress, remedies, traffic
 from kubesim.testing.whole_cluster.fault_log import RECONNECT_SECONDS
 from kubesim.testing.whole_cluster.progress.situation import Situation

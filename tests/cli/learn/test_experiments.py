@@ -14,7 +14,7 @@ from kubesim.scenario.experiment.outcomes import Outcome, run_experiment
 from kubesim.scenario.experiment.settings import combinations
 from kubesim.scenario.library import experiments
 from kubesim.serve.profiles.home import finished_steps, home_of_environment
-from kubesim.testing.sweep_results import read_results
+from kubesim.testing.sweeps.results import read_results
 from tests.scenario.experiment.small import PEAK, STEPS, write_experiment
 
 MANUAL = Path(__file__).parents[3] / "docs/experiments.md"

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kubesim.testing.sweep_results import read_results
+from kubesim.testing.sweeps.results import read_results
 from tests.scenario.experiment.small import STEPS, write_experiment
 
 WEB = {"kubectl": "create deployment web --image=nginx"}

@@ -24,7 +24,7 @@ from kubesim.kubectl import Kubectl
 from kubesim.kubectl.remote import RemoteConnection
 from kubesim.kubectl.terminal import Terminal
 from kubesim.sim.clock import wall_now
-from kubesim.testing.server import Server
+from kubesim.testing.operators.external_server import Server
 from tests.kubectl.random_objects import KINDS, LEAST, create_random
 from tests.kubectl.recorded import by_a_process, text_in
 from tests.seeding import seeds

@@ -20,7 +20,7 @@ from kubesim.kubectl.manifests import read_manifests
 from kubesim.system import child_clock
 from kubesim.system.sockets import reserved_port
 from kubesim.testing import crd, executable, faults, simulate
-from kubesim.testing.hosting import lockstep
+from kubesim.testing.operators.hosting import lockstep
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(3600), pytest.mark.full("searches")]
 
@@ -179,7 +179,7 @@ def test_a_go_binary_runs_in_paced_time_where_ptrace_is_refused(
     binaries: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(child_clock, "PTRACE_TRACEME", -1)  # The kernel refuses this request.
-    monkeypatch.setattr("kubesim.testing.hosting.executables.PACED_SPEED", 500.0)
+    monkeypatch.setattr("kubesim.testing.operators.hosting.executables.PACED_SPEED", 500.0)
 
     @simulate(operator=f"{binaries / 'operators'} --repaired duplicate", kinds=EXAMPLES / "crd.yaml")
     async def test(cluster: SimCluster) -> None:

@@ -16,8 +16,8 @@ from kubesim.scenario.overrides import flag_overrides
 from kubesim.scenario.runner import ScenarioRun
 from kubesim.sim import run
 from kubesim.testing import executable
-from kubesim.testing.conditions import PRESENT
-from kubesim.testing.hosting.executables import Executable
+from kubesim.testing.conditions.over_time import PRESENT
+from kubesim.testing.operators.hosting.executables import Executable
 from tests.e2e.conftest import without
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800), pytest.mark.full("programs")]

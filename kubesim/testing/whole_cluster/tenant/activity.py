@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 
 from kubesim.api.meta import with_fields
 from kubesim.api.stored import Object
-from kubesim.testing.machine import ClusterMachine
+from kubesim.testing.machines.cluster_machine import ClusterMachine
 from kubesim.testing.whole_cluster.generators.clusters import choice
 from kubesim.testing.whole_cluster.progress.situation import Situation
 from kubesim.testing.whole_cluster.safety import deletions, kubelets, objects, scheduling

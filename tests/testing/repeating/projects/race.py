@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
 from kubesim.testing import ClusterMachine
-from kubesim.testing.races.search import DRAW_TIMING
+from kubesim.testing.properties.races.search import DRAW_TIMING
 
 pytestmark = pytest.mark.cluster(nodes=2)
 few = settings(max_examples=2, stateful_step_count=1, derandomize=True, phases=[Phase.generate])

@@ -1,0 +1,1 @@
+"""`ClusterMachine`, the base class of Hypothesis state machines over a simulated cluster."""

@@ -1,0 +1,1 @@
+"""A `@given` test or a state machine: its settings, its second search for races, and its saved counterexample."""

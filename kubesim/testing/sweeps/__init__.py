@@ -1,0 +1,1 @@
+"""`kubesim sweep`: runs one scenario or test with many seeds and settings."""
