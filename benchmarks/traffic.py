@@ -6,8 +6,8 @@ from time import process_time
 from benchmarks.measure import Figure
 from benchmarks.workloads import rolled_out
 from kubesim.cluster import SimCluster
-from kubesim.scenario.schema import Traffic
-from kubesim.scenario.traffic import Load
+from kubesim.scenario.running.traffic import Load
+from kubesim.scenario.spec.schema import Traffic
 from kubesim.sim import run
 
 REPLICAS = 6

@@ -5,8 +5,8 @@ import json
 
 from kubesim.api.resources import DEPLOYMENTS, PODS
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION
-from kubesim.scenario.schema import Traffic
-from kubesim.scenario.traffic import Load
+from kubesim.scenario.running.traffic import Load
+from kubesim.scenario.spec.schema import Traffic
 
 
 async def deploy(cluster, limit="500m", replicas=1, **behaviour):

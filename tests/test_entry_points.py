@@ -14,7 +14,7 @@ from kubesim.lessons.exercise.goal_shell import run_within, shell_on
 from kubesim.lessons.exercise.trial import attempt_at
 from kubesim.notebook import Cluster
 from kubesim.scenario import load_scenario
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
 from kubesim.serve.profiles.profile import Profile, Settings
 from kubesim.sim import Tasks, run
 from kubesim.site.browser.journal import Start

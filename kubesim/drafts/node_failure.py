@@ -10,7 +10,7 @@ from kubesim.drafts.setup import Draft, Setup
 from kubesim.drafts.storage import storage_of
 from kubesim.drafts.tiers import STEP_SECONDS, Tiers
 from kubesim.drafts.trial import check_lesson, installed, send_requests
-from kubesim.scenario.pod_nodes import PodReference, node_of
+from kubesim.scenario.setup.pod_nodes import PodReference, node_of
 from kubesim.sim import run
 from kubesim.testing.applications.model.workloads import Workload, pods_by_workload
 

@@ -24,7 +24,7 @@ from kubesim.drafts.wiring import Wiring, explain_call
 from kubesim.history.narration.events import Line
 from kubesim.history.scenario_writer import READY
 from kubesim.phrases import join_names
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
 from kubesim.testing.applications.model.workloads import (
     Workload,
     current,

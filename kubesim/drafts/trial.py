@@ -12,11 +12,11 @@ from kubesim.drafts.setup import MANIFEST, Setup
 from kubesim.history.narration.events import Line
 from kubesim.history.scenario_writer import Files, write_files
 from kubesim.scenario import Loaded, ScenarioError, Verdict, load_scenario, run_scenario
-from kubesim.scenario.live_stops import LiveStops
-from kubesim.scenario.runner import ScenarioRun
-from kubesim.scenario.schema import Traffic
-from kubesim.scenario.traffic import Load
-from kubesim.scenario.traffic_report import Report
+from kubesim.scenario.judging.traffic_report import Report
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.running.traffic import Load
+from kubesim.scenario.spec.schema import Traffic
+from kubesim.scenario.teaching.live_stops import LiveStops
 from kubesim.sim import SimulationError, run
 
 INSTALLATION = f"  until: 1s\n  steps: [{{kubectl: apply -f {MANIFEST}, stops: []}}]\n"

@@ -7,20 +7,20 @@ from kubesim.scenario.errors import ScenarioError
 from kubesim.scenario.library import find_scenario, library
 
 if TYPE_CHECKING:
-    from kubesim.scenario.expectations import TrackedExpectation, TrafficExpectation, Verdict
-    from kubesim.scenario.load import load_scenario
-    from kubesim.scenario.loaded import Loaded
-    from kubesim.scenario.result import RunResult
-    from kubesim.scenario.runner import run_scenario
-    from kubesim.scenario.schema import Scenario
+    from kubesim.scenario.judging.expectations import TrackedExpectation, TrafficExpectation, Verdict
+    from kubesim.scenario.loading.load import load_scenario
+    from kubesim.scenario.loading.loaded import Loaded
+    from kubesim.scenario.running.result import RunResult
+    from kubesim.scenario.running.runner import run_scenario
+    from kubesim.scenario.spec.schema import Scenario
 else:
     __getattr__ = by_need(__name__, {
-        "expectations": "TrackedExpectation TrafficExpectation Verdict",
-        "load": "load_scenario",
-        "loaded": "Loaded",
-        "result": "RunResult",
-        "runner": "run_scenario",
-        "schema": "Scenario",
+        "judging.expectations": "TrackedExpectation TrafficExpectation Verdict",
+        "loading.load": "load_scenario",
+        "loading.loaded": "Loaded",
+        "running.result": "RunResult",
+        "running.runner": "run_scenario",
+        "spec.schema": "Scenario",
     })  # fmt: skip
 
 __all__ = [

@@ -13,9 +13,9 @@ from pydantic_core import PydanticUndefined
 
 from kubesim.scenario.experiment.schema import Experiment
 from kubesim.scenario.experiment.settings import Setting
-from kubesim.scenario.model import DEPRECATED
-from kubesim.scenario.parameters import Parameter
-from kubesim.scenario.schema import Scenario
+from kubesim.scenario.spec.model import DEPRECATED
+from kubesim.scenario.spec.parameters import Parameter
+from kubesim.scenario.spec.schema import Scenario
 
 INTRODUCTION = """\
 # Scenario files

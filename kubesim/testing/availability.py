@@ -16,7 +16,7 @@ import msgspec
 
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
-from kubesim.scenario.boot_addons import ADDONS_SECONDS
+from kubesim.scenario.setup.boot_addons import ADDONS_SECONDS
 from kubesim.testing.applications.installing.assumptions import BEHAVIOR, apply_installation, prepare_cluster
 from kubesim.testing.applications.installing.manifests import read_application
 from kubesim.testing.applications.model.findings import Disruption, DisruptionKind, Finding, describe_sequence

@@ -9,8 +9,8 @@ from pydantic import ValidationError
 
 from kubesim.api.stored import Object
 from kubesim.history.narration.formats import clock
-from kubesim.scenario.schema import Traffic
-from kubesim.scenario.traffic import NO_SENDER, Load, RequestResult
+from kubesim.scenario.running.traffic import NO_SENDER, Load, RequestResult
+from kubesim.scenario.spec.schema import Traffic
 from kubesim.sim import Tasks
 from kubesim.sim.doubts import Doubt
 from kubesim.testing.conditions.explaining import calling_line

@@ -25,7 +25,7 @@ from kubesim.history.recording import RecordingWriter, read_recording
 from kubesim.history.recording.moments import follow
 from kubesim.history.scenario_writer import SECRETS_NOTICE, scenario_named, write_files
 from kubesim.scenario import load_scenario
-from kubesim.scenario.outline import Outline
+from kubesim.scenario.loading.outline import Outline
 from kubesim.serve.bridge.publisher import Outbox, Publisher
 from kubesim.serve.bridge.topics import Topics
 from kubesim.serve.control.images import change_registry

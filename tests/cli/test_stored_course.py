@@ -12,9 +12,9 @@ from kubesim.history.recording import read_recording
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.scenario import load_scenario
 from kubesim.scenario.experiment.description import describe_experiment
-from kubesim.scenario.goal import Goal, goal_of
 from kubesim.scenario.library import LIBRARIES
-from kubesim.scenario.rounds import run_all_rounds
+from kubesim.scenario.teaching.goal import Goal, goal_of
+from kubesim.scenario.teaching.rounds import run_all_rounds
 from kubesim.serve.profiles.home import progress_folder
 from kubesim.serve.profiles.results import results_in
 from tests.cli.conftest import Call

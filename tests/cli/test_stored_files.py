@@ -16,7 +16,7 @@ from kubesim.presentation.picture.entries import clock_of
 from kubesim.presentation.picture.overview import Picture
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.scenario import load_scenario
-from kubesim.scenario.defaults import settings_of
+from kubesim.scenario.spec.defaults import settings_of
 from kubesim.site.browser.links import unpack
 from kubesim.testing.sweeps.results import read_results
 from kubesim.web import data_of

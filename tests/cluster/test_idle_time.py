@@ -14,8 +14,9 @@ from kubesim.api.resources import JOBS, LEASES, NODES
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.narrator import narrate_moments
 from kubesim.history.stored_past import StoredHistory
-from kubesim.scenario import library, load_scenario, staged_run
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario import library, load_scenario
+from kubesim.scenario.running import staged_run
+from kubesim.scenario.running.runner import ScenarioRun
 from kubesim.sim import run
 
 pytestmark = pytest.mark.slow  # The tests also simulate every heartbeat of days.

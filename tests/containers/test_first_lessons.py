@@ -4,7 +4,7 @@ import pytest
 
 from kubesim.api.resources import EVENTS, SECRETS
 from kubesim.api.stored import Object
-from kubesim.scenario.containers import ContainerBehavior, behaviour
+from kubesim.scenario.spec.containers import ContainerBehavior, behaviour
 from tests.containers.conftest import Pods
 
 BUSYBOX, NGINX, UNKNOWN = "busybox:1.36", "nginx:1.27", "example.com/app:1"

@@ -7,7 +7,7 @@ import pytest
 
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, PROFILES, annotated_behaviours
 from kubesim.runtime import PLAUSIBLE, Behaviour, Workload
-from kubesim.scenario.containers import ContainerBehavior, behaviour
+from kubesim.scenario.spec.containers import ContainerBehavior, behaviour
 from tests.containers.conftest import Pods
 
 DESCRIPTIONS = {

@@ -1,5 +1,5 @@
 // @ts-check
-// The goal of a drill's level. tests/scenario/test_goal.py runs the same cases for a terminal.
+// The goal of a drill's level. tests/scenario/teaching/test_goal.py runs the same cases for a terminal.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

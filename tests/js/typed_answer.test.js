@@ -1,5 +1,5 @@
 // @ts-check
-// Typed answers. tests/scenario/test_typed_answer.py runs the same cases for a terminal and for grading.
+// Typed answers. tests/scenario/spec/test_typed_answer.py runs the same cases for a terminal and for grading.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -26,4 +26,4 @@ def test_a_prepared_worker_has_loaded_what_a_check_needs_and_no_recorder() -> No
     rule, early, late = json.loads(subprocess.run(command, capture_output=True, check=True).stdout)
     assert rule != "crash"
     assert len(late) <= LATE_MODULES_MAX, sorted(late)
-    assert not {*REPORT_IMPORTS, "kubesim.scenario.schema"} & {*early, *late}
+    assert not {*REPORT_IMPORTS, "kubesim.scenario.spec.schema"} & {*early, *late}

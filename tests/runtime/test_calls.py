@@ -8,8 +8,8 @@ import pytest
 from kubesim.addons import Addons
 from kubesim.api.conditions import is_ready
 from kubesim.containers.profile import BEHAVIOUR_ANNOTATION, BehaviourError, annotated_behaviours
-from kubesim.scenario.schema import Traffic
-from kubesim.scenario.traffic import Load
+from kubesim.scenario.running.traffic import Load
+from kubesim.scenario.spec.schema import Traffic
 from kubesim.serve.control.symptom import explain_symptom
 from kubesim.serve.control.why import explain_object
 from kubesim.why.packet import trace_packet

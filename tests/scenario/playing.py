@@ -13,9 +13,9 @@ from kubesim.history.narration.events import Line
 from kubesim.history.narration.traffic_outages import merge_outages
 from kubesim.history.recording import decode_lines
 from kubesim.scenario import RunResult, find_scenario, load_scenario
-from kubesim.scenario.commentary import OrderedCommentary
-from kubesim.scenario.runner import ScenarioRun
-from kubesim.scenario.staged_run import HEARTBEAT_RUN_SECONDS_MAX
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.running.staged_run import HEARTBEAT_RUN_SECONDS_MAX
+from kubesim.scenario.teaching.commentary import OrderedCommentary
 from kubesim.sim import run as run_on_virtual_time
 from kubesim.testing.checks import Violation, Watching, check_settled
 from tests.shared_recordings import shared_recording

@@ -11,7 +11,7 @@ import pytest
 
 from kubesim.history.recording import ordered_outcome
 from kubesim.scenario import library, load_scenario
-from kubesim.scenario.questions import Question
+from kubesim.scenario.spec.questions import Question
 from tests.scenario.playing import check_lesson
 
 NAMES = list(library())

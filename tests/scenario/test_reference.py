@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from kubesim.scenario.reference import reachable, reference
-from kubesim.scenario.schema import Scenario
+from kubesim.scenario.spec.schema import Scenario
 
 PAGE = Path(__file__).parents[2] / "docs" / "reference" / "scenarios.md"
 

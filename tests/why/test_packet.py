@@ -10,8 +10,8 @@ from kubesim.api.stored import Object
 from kubesim.api.urls import Target, split_url
 from kubesim.cluster import SimCluster
 from kubesim.containers.shell.net_tools import parse_url
-from kubesim.scenario.schema import Traffic
-from kubesim.scenario.traffic import Load
+from kubesim.scenario.running.traffic import Load
+from kubesim.scenario.spec.schema import Traffic
 from kubesim.why.packet import PacketTrace, TraceError, target_of, trace_packet
 from kubesim.why.symptom import try_symptom
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubesim.scenario.boot_addons import boot_addons
+from kubesim.scenario.setup.boot_addons import boot_addons
 from kubesim.serve.control.why import explain_object
 from kubesim.why.summary import PATH
 from tests.why.test_questions import manifest

@@ -13,7 +13,7 @@ from kubesim.history.narration import words
 from kubesim.history.narration.events import TYPE_OF_STYLE, What, Why
 from kubesim.history.recording import decode_lines
 from kubesim.scenario import find_scenario, load_scenario
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
 from kubesim.serve.dashboard.feed import FeedUpdates
 from kubesim.sim import run
 from kubesim.web import data_of

@@ -3,8 +3,8 @@
 import shlex
 
 from kubesim.compare.scenarios.request import RealRuns
-from kubesim.scenario.counterexample import pytest_command
-from kubesim.scenario.counterexample_spec import Counterexample
+from kubesim.scenario.running.counterexample import pytest_command
+from kubesim.scenario.spec.counterexample import Counterexample
 
 UNDECIDED = "The state alone does not decide the property, whether a run reaches it or not."
 TRANSIENT = (

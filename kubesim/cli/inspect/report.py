@@ -99,7 +99,7 @@ def write_report(path: Path, rows: Iterable[dict[str, Any]]) -> None:
 def is_of_a_users_cluster(rows: list[dict[str, Any]]) -> bool:
     """Whether a recording shows a real, imported or saved cluster. Other reports are meant to be published."""
     from kubesim.history.imported import IMPORTED
-    from kubesim.scenario.origin import SAVE, command_in
+    from kubesim.scenario.spec.origin import SAVE, command_in
 
     meta: dict[str, Any] = next((row["meta"] for row in rows if "meta" in row), {})
     is_real = meta.get("seed", -1) == -1 and not meta.get("simulated")

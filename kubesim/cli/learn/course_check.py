@@ -62,7 +62,7 @@ def check_course(directory: Path, *, untrusted: bool) -> Iterator[Report]:
     from kubesim.lessons.course.catalog import FILE
     from kubesim.lessons.course.load import own_files, step_of
     from kubesim.scenario import ScenarioError
-    from kubesim.scenario.documents import read_document
+    from kubesim.scenario.loading.documents import read_document
 
     own = own_files(directory)
     try:

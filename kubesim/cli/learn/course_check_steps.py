@@ -15,13 +15,13 @@ from kubesim.lessons.course import is_scenario
 from kubesim.lessons.exercise import Exercise, load_exercise
 from kubesim.lessons.exercise.trial import ALREADY_SOLVED, trial, try_repair
 from kubesim.scenario import Loaded, ScenarioError, Verdict, load_scenario, run_scenario
-from kubesim.scenario.expectations import TrackedExpectation
 from kubesim.scenario.experiment.outcomes import Outcome, experiment_of, load_case, run_experiment
 from kubesim.scenario.experiment.settings import combinations
-from kubesim.scenario.goal import goal_of, weakness_of
-from kubesim.scenario.live_stops import LiveStops, describe_omission
-from kubesim.scenario.placeholders import unfilled_placeholders
-from kubesim.scenario.rounds import run_all_rounds
+from kubesim.scenario.judging.expectations import TrackedExpectation
+from kubesim.scenario.loading.placeholders import unfilled_placeholders
+from kubesim.scenario.teaching.goal import goal_of, weakness_of
+from kubesim.scenario.teaching.live_stops import LiveStops, describe_omission
+from kubesim.scenario.teaching.rounds import run_all_rounds
 from kubesim.serve.pinned_packages import SiteError
 from kubesim.sim import SimulationError, run
 from kubesim.sim.doubts import Doubt, no_verdict

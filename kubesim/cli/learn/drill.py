@@ -10,8 +10,8 @@ from kubesim.cli.learn.run_progress import StepProgress
 from kubesim.cli.shared.quiz import play_turn, print_solved_turn, read_key
 from kubesim.cli.shared.timeline import Timeline
 from kubesim.scenario import Loaded, ScenarioError
-from kubesim.scenario.goal import Attempt, goal_of
-from kubesim.scenario.rounds import Round, run_round
+from kubesim.scenario.teaching.goal import Attempt, goal_of
+from kubesim.scenario.teaching.rounds import Round, run_round
 from kubesim.sim.chance import Chance, fresh_seed
 
 PASSED = "passed"  # As in page/site/drill_page.js.

@@ -12,7 +12,7 @@ from kubesim.scenario.experiment.outcomes import Outcome, experiment_of
 from kubesim.scenario.experiment.schema import Experiment
 from kubesim.scenario.experiment.settings import shown_settings
 from kubesim.scenario.experiment.summary import readings_by_case, verdict_of
-from kubesim.scenario.parameters import CASE
+from kubesim.scenario.spec.parameters import CASE
 from kubesim.sim.doubts import Doubt
 from kubesim.system.processes import quote_path
 

@@ -29,8 +29,8 @@ from kubesim.scenario import (
     Verdict,
     run_scenario,
 )
-from kubesim.scenario.questions import Question, result_name
-from kubesim.scenario.result import StepTimeoutError
+from kubesim.scenario.running.result import StepTimeoutError
+from kubesim.scenario.spec.questions import Question, result_name
 from kubesim.sim import Mode, SimLoop, SimulationError
 from kubesim.sim import run as run_on_virtual_time
 from kubesim.sim.clock import wall_seconds
@@ -40,8 +40,8 @@ if TYPE_CHECKING:
     from kubesim.cli.learn.stop_printer import StopPrinter
     from kubesim.presentation.stops.storyboard import Stop
     from kubesim.presentation.turns.turn import Turn
-    from kubesim.scenario.commentary import OrderedCommentary
     from kubesim.scenario.experiment.outcomes import Outcome
+    from kubesim.scenario.teaching.commentary import OrderedCommentary
     from kubesim.serve.bridge.run_bus import RunBus
 
 
@@ -101,7 +101,7 @@ class RunPrinter:
                 loaded, self.timeline, self._ask_at, is_paced=options.speed is not None
             )
         elif loaded.scenario.spec.has_stops:
-            from kubesim.scenario import commentary
+            from kubesim.scenario.teaching import commentary
 
             self.commentary = commentary.OrderedCommentary(loaded, self._show, is_paced=options.speed is not None)
         self.timeline.title(loaded.scenario, options.seed)

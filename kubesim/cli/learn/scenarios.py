@@ -74,7 +74,7 @@ def show(name: str, *, answers: bool) -> None:
     """
     from kubesim.cli.shared.trust import consent_for
     from kubesim.scenario import load_scenario
-    from kubesim.scenario.parameters import as_text
+    from kubesim.scenario.spec.parameters import as_text
 
     try:
         path = find_scenario(name)

@@ -15,7 +15,7 @@ from kubesim.presentation.stops.selection import Omission
 from kubesim.presentation.stops.sentences import escape_markdown
 from kubesim.presentation.stops.storyboard import Stop
 from kubesim.scenario import Loaded
-from kubesim.scenario.live_stops import LiveStops, describe_omission
+from kubesim.scenario.teaching.live_stops import LiveStops, describe_omission
 
 Ask = Callable[[Stop], None]
 UPDATE_SECONDS = 0.25  # Of virtual time.

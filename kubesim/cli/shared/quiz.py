@@ -14,7 +14,7 @@ from kubesim.serve.profiles.results import SKIPPED
 
 if TYPE_CHECKING:
     from kubesim.presentation.turns.turn import Option, Turn
-    from kubesim.scenario.questions import Question
+    from kubesim.scenario.spec.questions import Question
 
 REPLIES = {True: ("✔", "Correct. ", "green"), False: ("✘", "Not quite. ", "yellow"), None: ("→", "", "")}
 CORRECT = "correct"
@@ -85,7 +85,7 @@ class Quiz:
         return keys[key]
 
     def _clear_answer(self, question: Question) -> str:
-        from kubesim.scenario.typed_answer import ASK_AGAIN, judge_answer
+        from kubesim.scenario.spec.typed_answer import ASK_AGAIN, judge_answer
 
         while judge_answer(given := self._typed(), question.accept, question.question) == "unclear":
             self._print(ASK_AGAIN, mark=" ")

@@ -22,7 +22,7 @@ def complete_run(loaded: Loaded, result: RunResult, recording: io.BytesIO | None
 
         _add_last_stop(recording, results_stop(loaded, outcome))
     elif recording is not None and result.is_undecided:
-        from kubesim.scenario.last_stop import no_verdict_stop
+        from kubesim.scenario.teaching.last_stop import no_verdict_stop
 
         _add_last_stop(recording, no_verdict_stop(result.doubts))
     return outcome

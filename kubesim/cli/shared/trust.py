@@ -17,7 +17,7 @@ from kubesim.cli.visible import visible
 from kubesim.flags.extra_config import notices_for
 from kubesim.scenario import Loaded, ScenarioError, find_scenario, load_scenario
 from kubesim.scenario.location import library_folder
-from kubesim.scenario.schema import ClusterSpec
+from kubesim.scenario.spec.schema import ClusterSpec
 from kubesim.serve.profiles.home import home_of_environment
 
 if TYPE_CHECKING:

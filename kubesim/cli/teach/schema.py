@@ -46,8 +46,8 @@ def schema_text(kind: str) -> str:
     from kubesim.containers.behaviour import Behaviour
     from kubesim.lessons.course import Course
     from kubesim.lessons.exercise.schema import ExerciseFile
-    from kubesim.scenario.containers import ContainerBehavior
     from kubesim.scenario.experiment.settings import Setting
+    from kubesim.scenario.spec.containers import ContainerBehavior
 
     if kind == "course":
         found = _as_written(Course)
@@ -69,7 +69,7 @@ def schema_text(kind: str) -> str:
 def _scenario_as_written() -> Schema:
     """Includes `spec.experiment`, which the loader validates separately."""
     from kubesim.scenario.experiment.schema import Experiment
-    from kubesim.scenario.schema import Scenario
+    from kubesim.scenario.spec.schema import Scenario
 
     whole = _as_written(Scenario)
     experiment = _as_written(Experiment)
@@ -82,8 +82,8 @@ def _as_written(model: Any) -> Schema:
     from pydantic.json_schema import GenerateJsonSchema
 
     from kubesim.api.durations import DURATION, parse_duration
-    from kubesim.scenario.schema import SHARE, parse_share
-    from kubesim.scenario.values import as_list
+    from kubesim.scenario.spec.schema import SHARE, parse_share
+    from kubesim.scenario.spec.values import as_list
 
     class AsWritten(GenerateJsonSchema):
         def str_schema(self, schema: Any) -> Schema:

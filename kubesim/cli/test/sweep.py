@@ -183,10 +183,10 @@ def load_variants(
     from kubesim.cli.shared.built_in_names import note_ignored_directory
     from kubesim.cli.shared.trust import consent_for
     from kubesim.scenario import find_scenario, load_scenario
-    from kubesim.scenario.documents import kind_of_file
     from kubesim.scenario.experiment.settings import settings_in
-    from kubesim.scenario.load import RejectedError
-    from kubesim.scenario.parameters import CASE
+    from kubesim.scenario.loading.documents import kind_of_file
+    from kubesim.scenario.loading.load import RejectedError
+    from kubesim.scenario.spec.parameters import CASE
     from kubesim.testing.sweeps.execution import overrides_of
     from kubesim.testing.sweeps.runs import plan
 

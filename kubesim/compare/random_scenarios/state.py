@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from kubesim.api.services import SERVICE_NAME
 from kubesim.api.stored import Object, Stored
 from kubesim.compare.random_scenarios.case import APP, VERSION
-from kubesim.scenario.check import MISSING, World, value_at
+from kubesim.scenario.judging.check import MISSING, World, value_at
 
 NAMESPACE = "default"
 

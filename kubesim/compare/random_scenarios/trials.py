@@ -27,7 +27,7 @@ from kubesim.history.compare.settled_state import State as SettledState
 from kubesim.history.compare.settled_state import settled_state
 from kubesim.kubectl import Kubectl, KubectlError
 from kubesim.scenario import Loaded
-from kubesim.scenario.nodes import cluster_of, nodes_of
+from kubesim.scenario.setup.nodes import cluster_of, nodes_of
 from kubesim.sim import Tasks, run
 
 TRIALS = 6

@@ -18,8 +18,8 @@ from kubesim.api.stored import Object
 from kubesim.compare.real_cluster.node_repair import node_before
 from kubesim.runtime import HOLLOW_VERSION
 from kubesim.scenario import Loaded
-from kubesim.scenario.boot_addons import ADDONS_SECONDS
-from kubesim.scenario.schema import NodeSpec, Spec
+from kubesim.scenario.setup.boot_addons import ADDONS_SECONDS
+from kubesim.scenario.spec.schema import NodeSpec, Spec
 from kubesim.sim.clock import VIRTUAL_EPOCH
 
 BOOT_SECONDS = 10  # Of a simulated cluster.

@@ -17,7 +17,7 @@ from kubesim.compare.real_cluster.drivers.driver import RUNTIME
 from kubesim.compare.real_cluster.requirements import requirements_of
 from kubesim.flags.table import FLAGS
 from kubesim.scenario import Loaded
-from kubesim.scenario.nodes import node_names
+from kubesim.scenario.setup.nodes import node_names
 
 
 class NewCluster(msgspec.Struct, frozen=True):

@@ -48,9 +48,9 @@ from kubesim.kubectl.command import Command
 from kubesim.phrases import pluralize
 from kubesim.presentation.picture.entries import total_requests
 from kubesim.scenario import Loaded
-from kubesim.scenario.nodes import node_names
-from kubesim.scenario.pod_nodes import names_node_of_pod, pod_reference, with_node
-from kubesim.scenario.schema import Step
+from kubesim.scenario.setup.nodes import node_names
+from kubesim.scenario.setup.pod_nodes import names_node_of_pod, pod_reference, with_node
+from kubesim.scenario.spec.schema import Step
 
 NOT_MARKED = "its author has not marked it replayable"
 LARGE_MILLI_CPU = 1000

@@ -11,10 +11,10 @@ from kubesim.compare.real_cluster.stage import RealStage
 from kubesim.history.narration.events import Line
 from kubesim.history.recording import Change, Lines
 from kubesim.scenario import Loaded, ScenarioError
-from kubesim.scenario.pod_nodes import PodNodeError, PodNodes, PodReference, node_among
-from kubesim.scenario.schema import Fault, Spec, Step, Traffic
-from kubesim.scenario.staged_run import StagedRun
-from kubesim.scenario.traffic_report import ONLY_STAND_INS, BaseLoad, describe_answers
+from kubesim.scenario.judging.traffic_report import ONLY_STAND_INS, BaseLoad, describe_answers
+from kubesim.scenario.running.staged_run import StagedRun
+from kubesim.scenario.setup.pod_nodes import PodNodeError, PodNodes, PodReference, node_among
+from kubesim.scenario.spec.schema import Fault, Spec, Step, Traffic
 from kubesim.sim import Tasks
 from kubesim.sim.doubts import Doubt
 

@@ -25,7 +25,7 @@ from kubesim.api.wire import APPLY_PATCH, Request, Response, Transport, WatchEve
 from kubesim.compare.real_cluster.errors import RefusedWriteError
 from kubesim.compare.real_cluster.journal import Journal, name_of
 from kubesim.compare.real_cluster.safety import RUN_LABEL
-from kubesim.scenario.replay import StandIn
+from kubesim.scenario.spec.replay import StandIn
 
 DEFAULT = "default"
 NODE_LEASES = "kube-node-lease"

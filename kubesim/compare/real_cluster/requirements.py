@@ -18,9 +18,9 @@ from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.terminal import StepTerminal
 from kubesim.presentation.picture.entries import total_requests
 from kubesim.scenario import Loaded
-from kubesim.scenario.nodes import node_names
-from kubesim.scenario.pod_nodes import names_node_of_pod
-from kubesim.scenario.schema import Check
+from kubesim.scenario.setup.nodes import node_names
+from kubesim.scenario.setup.pod_nodes import names_node_of_pod
+from kubesim.scenario.spec.schema import Check
 
 IMAGE_IN_PATCH = re.compile(r'"image"\s*:\s*"([^"]+)"')
 SURGE = 1.25  # The default maxSurge of a Deployment.

@@ -85,9 +85,9 @@ from kubesim.history.recording import Lines
 from kubesim.kubectl.remote import RemoteConnection, access_of
 from kubesim.kubectl.session import OWN_USER
 from kubesim.scenario import Loaded, RunResult
-from kubesim.scenario.expectations import allow_slack
-from kubesim.scenario.outline import Outline
-from kubesim.scenario.schema import Fault
+from kubesim.scenario.judging.expectations import allow_slack
+from kubesim.scenario.loading.outline import Outline
+from kubesim.scenario.spec.schema import Fault
 from kubesim.sim import Simulation, Tasks
 from kubesim.sim.blocking_work import off_loop
 

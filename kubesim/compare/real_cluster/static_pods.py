@@ -10,7 +10,7 @@ from kubesim.api.stored import Object
 from kubesim.compare.real_cluster.drivers.driver import STATIC_PODS, Driver, Operation
 from kubesim.compare.real_cluster.renaming import DEFAULT
 from kubesim.scenario import Loaded
-from kubesim.scenario.nodes import nodes_of
+from kubesim.scenario.setup.nodes import nodes_of
 
 
 class StaticPod(NamedTuple):

@@ -12,7 +12,7 @@ from kubesim.compare.real_cluster.pull_failures import pulled_images
 from kubesim.compare.real_cluster.requirements import real_image
 from kubesim.history.recording import decode_lines
 from kubesim.scenario import Loaded, ScenarioError
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
 from kubesim.sim import run
 from kubesim.sim.blocking_work import off_loop
 

@@ -18,10 +18,10 @@ from kubesim.compare.scenarios.times import (
 )
 from kubesim.history.compare.expectation_rows import Observation, Row
 from kubesim.history.compare.pair import Rules, step_words
-from kubesim.scenario.counterexample_spec import Counterexample
-from kubesim.scenario.expectations import LASTING
-from kubesim.scenario.outline import Outline
-from kubesim.scenario.schema import Timing
+from kubesim.scenario.judging.expectations import LASTING
+from kubesim.scenario.loading.outline import Outline
+from kubesim.scenario.spec.counterexample import Counterexample
+from kubesim.scenario.spec.schema import Timing
 
 NOT_AT_ONE_INSTANT = "not checked: {} keeps changing on both sides"
 TRANSIENT = "not checked: the state is transient, and these runs do not end at its exact instant"

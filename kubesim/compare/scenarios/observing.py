@@ -18,12 +18,12 @@ from kubesim.history.compare.expectation_rows import Observation
 from kubesim.history.compare.recorded_run import LESSON
 from kubesim.history.compare.settled_state import State, settled_state
 from kubesim.history.recording.scope import APPENDIX, with_appendix
-from kubesim.scenario.check import describe_count, parse_check
-from kubesim.scenario.counterexample_spec import Counterexample
-from kubesim.scenario.expectations import TrackedExpectation, Verdict, allow_slack, track_expectations
-from kubesim.scenario.outline import Outline
-from kubesim.scenario.schema import Check, Timing
-from kubesim.scenario.state_facts import differences, facts_of
+from kubesim.scenario.judging.check import describe_count, parse_check
+from kubesim.scenario.judging.expectations import TrackedExpectation, Verdict, allow_slack, track_expectations
+from kubesim.scenario.judging.state_facts import differences, facts_of
+from kubesim.scenario.loading.outline import Outline
+from kubesim.scenario.spec.counterexample import Counterexample
+from kubesim.scenario.spec.schema import Check, Timing
 from kubesim.sim.clock import VIRTUAL_EPOCH, parse_timestamp
 
 ANCHOR_SECONDS = 1.0  # Lessons open a window this long before the step that it is about.

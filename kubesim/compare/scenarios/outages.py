@@ -25,8 +25,8 @@ from kubesim.compare.scenarios.times import (
 from kubesim.history.compare.expectation_rows import Observation, Row, minutes
 from kubesim.history.compare.pair import Rules
 from kubesim.history.recording.requests import RecordedRequests
-from kubesim.scenario.packets import TIMED_OUT
-from kubesim.scenario.schema import Timing
+from kubesim.scenario.spec.packets import TIMED_OUT
+from kubesim.scenario.spec.schema import Timing
 
 QUIET_SECONDS = 10.0  # An outage is over after this long without a failure,
 QUIET_REQUESTS = 40  # and after this many requests.

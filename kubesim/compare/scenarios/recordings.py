@@ -84,7 +84,7 @@ def write_shipped(lesson: str, changes: Sequence[str], directory: Path) -> None:
 
 def are_same_settings(recorded: Sequence[str], given: Sequence[str]) -> bool:
     """Whether two lists of `NAME=VALUE` are equal, apart from their order and the units of durations."""
-    from kubesim.scenario.parameters import is_same  # Two recordings are compared without the scenario format.
+    from kubesim.scenario.spec.parameters import is_same  # Two recordings are compared without the scenario format.
 
     ours = dict(each.split("=", 1) for each in recorded)
     theirs = dict(each.removeprefix("spec.").removeprefix("parameters.").split("=", 1) for each in given)

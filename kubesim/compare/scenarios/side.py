@@ -27,7 +27,7 @@ from kubesim.history.compare.recorded_run import RecordedRun
 from kubesim.history.compare.settled_state import settled_state
 from kubesim.history.recording.requests import recorded_requests
 from kubesim.history.user_objects import objects_of, stable_name_of
-from kubesim.scenario.outline import Outline
+from kubesim.scenario.loading.outline import Outline
 
 READING_COMMANDS = ("get ", "describe ", "logs ", "top ", "events", "wait ", "rollout status ", "rollout history ")
 FactName = tuple[str, str]  # A key of `State`.

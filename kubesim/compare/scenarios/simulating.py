@@ -30,10 +30,10 @@ from kubesim.history.compare.runs import Report
 from kubesim.history.compare.settled_state import State
 from kubesim.history.recording.requests import recorded_requests
 from kubesim.scenario import Loaded, ScenarioError
-from kubesim.scenario.outline import Outline
-from kubesim.scenario.pod_nodes import names_node_of_pod
-from kubesim.scenario.runner import ScenarioRun
-from kubesim.scenario.schema import Fault, Traffic
+from kubesim.scenario.loading.outline import Outline
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.setup.pod_nodes import names_node_of_pod
+from kubesim.scenario.spec.schema import Fault, Traffic
 from kubesim.sim import run
 
 SEEDS_FOR_FREQUENCIES = 6

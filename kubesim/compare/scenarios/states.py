@@ -12,7 +12,7 @@ from kubesim.compare.scenarios.times import Moment, compare_moments, lag_at_end_
 from kubesim.history.compare.findings import Aspect, Finding
 from kubesim.history.compare.pair import STEP_BEGINS, Rules, step_findings
 from kubesim.history.compare.settled_state import EXISTS, differing_facts
-from kubesim.scenario.outline import Outline
+from kubesim.scenario.loading.outline import Outline
 
 NONE = "none"
 EXTRA_PODS_MIN = 3  # Fewer additional Pods in one run are no sign of a loop.

@@ -12,7 +12,7 @@ from kubesim.compare.scenarios.container_waits import Stage, Wait, seconds_by_st
 from kubesim.compare.scenarios.side import NodeFailure, Side
 from kubesim.history.compare.expectation_rows import RowStatus
 from kubesim.history.compare.pair import Rules
-from kubesim.scenario.schema import Timing
+from kubesim.scenario.spec.schema import Timing
 
 NODE_MONITOR_SECONDS = 6.0  # The node controller checks every 5 s, so the time since a heartbeat varies by that much.
 HEARTBEAT_SECONDS = 10.0

@@ -11,11 +11,17 @@ from kubesim.history.compare.expectation_rows import Observation, Row
 from kubesim.history.compare.pair import Rules
 from kubesim.history.recording.requests import RecordedRequests
 from kubesim.phrases import pluralize
-from kubesim.scenario.counterexample import BEFORE_ANY_RESPONSE, NO_CONTRADICTION
-from kubesim.scenario.counterexample_spec import Counterexample
-from kubesim.scenario.outline import LoadOutline
-from kubesim.scenario.schema import Answers, Count
-from kubesim.scenario.traffic_report import ONLY_STAND_INS, describe_answers, describe_share, describe_total, is_within
+from kubesim.scenario.judging.traffic_report import (
+    ONLY_STAND_INS,
+    describe_answers,
+    describe_share,
+    describe_total,
+    is_within,
+)
+from kubesim.scenario.loading.outline import LoadOutline
+from kubesim.scenario.running.counterexample import BEFORE_ANY_RESPONSE, NO_CONTRADICTION
+from kubesim.scenario.spec.counterexample import Counterexample
+from kubesim.scenario.spec.schema import Answers, Count
 
 UNKNOWN = Observation(None)
 NO_REQUESTS = "a recording has no requests"

@@ -25,8 +25,8 @@ from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import LESSON, WITHOUT_BEHAVIOURS, RecordedRun
 from kubesim.history.compare.runs import Item, Report
 from kubesim.scenario import library, load_scenario
-from kubesim.scenario.expectations import track_expectations
-from kubesim.scenario.outline import Outline
+from kubesim.scenario.judging.expectations import track_expectations
+from kubesim.scenario.loading.outline import Outline
 
 OTHER_PODS_MAY_DECIDE = (
     "The real nodes also ran other Pods, which change the scheduler's scores. Only `kubesim compare scenario` "

@@ -16,7 +16,7 @@ from kubesim.history.scenario_writer import (
 from kubesim.importing.cluster.errors import ImportingError
 from kubesim.importing.cluster.world import World
 from kubesim.phrases import pluralize
-from kubesim.scenario.origin import IMPORT
+from kubesim.scenario.spec.origin import IMPORT
 
 MANIFESTS = "manifests"
 STATIC = "static-pods"

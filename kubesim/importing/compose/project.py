@@ -17,7 +17,7 @@ from kubesim.importing.compose.interpolation import InterpolationError, Variable
 from kubesim.importing.compose.schema import Project, Service
 from kubesim.importing.compose.short_forms import WINDOWS_PATH
 from kubesim.kubectl.manifests import Manifest, ManifestError, compose, read_text
-from kubesim.scenario.problems import field_of, problems_of
+from kubesim.scenario.spec.problems import field_of, problems_of
 
 # Reading one Compose file: interpolate variables, validate fields, expand short forms, and make paths absolute.
 

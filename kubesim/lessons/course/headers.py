@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import Any
 
 from kubesim.api import go_yaml
-from kubesim.scenario.documents import read_document
 from kubesim.scenario.errors import ScenarioError
+from kubesim.scenario.loading.documents import read_document
 from kubesim.scenario.location import library_folder
 
 PLURAL = re.compile(r"(?<=\w{3})(ies|(?<=ss|sh|ch)es|s)$")

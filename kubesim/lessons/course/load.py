@@ -7,11 +7,11 @@ from pathlib import Path
 
 from kubesim.lessons.course.schema import Course, name_from
 from kubesim.lessons.exercise.library import FILE as EXERCISE_FILE
-from kubesim.scenario.documents import KIND_FIELDS, kind_of_file, read_document
 from kubesim.scenario.errors import ScenarioError
 from kubesim.scenario.library import FILE as SCENARIO_FILE
 from kubesim.scenario.library import NUMBER
-from kubesim.scenario.model import validated
+from kubesim.scenario.loading.documents import KIND_FIELDS, kind_of_file, read_document
+from kubesim.scenario.spec.model import validated
 
 STEP_FILES = {
     "lesson": SCENARIO_FILE,

@@ -4,7 +4,7 @@ import re
 
 from pydantic import Field, field_validator
 
-from kubesim.scenario.model import Model
+from kubesim.scenario.spec.model import Model
 
 NAME_LENGTH_MAX = 63
 

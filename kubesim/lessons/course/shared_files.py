@@ -10,10 +10,10 @@ from kubesim.api.consent import READS_OUTSIDE, Consent, is_inside
 from kubesim.kubectl.manifests import ManifestError
 from kubesim.lessons.course.consent import validate_step
 from kubesim.scenario import Loaded, ScenarioError, load_scenario
-from kubesim.scenario.documents import read_document
-from kubesim.scenario.overrides import parameter_overrides
-from kubesim.scenario.parameters import CASE, PLACEHOLDER, as_text
-from kubesim.scenario.placeholders import texts_in
+from kubesim.scenario.loading.documents import read_document
+from kubesim.scenario.loading.overrides import parameter_overrides
+from kubesim.scenario.loading.placeholders import texts_in
+from kubesim.scenario.spec.parameters import CASE, PLACEHOLDER, as_text
 
 WORD = re.compile(r"""(?:'[^'\n]*'|"[^"\n]*"|\\ |\S)+""")  # As in a shell, a quoted or escaped space does not end it.
 

@@ -1,7 +1,7 @@
 """Decides whether the text of a file states the entries of a `file` goal.
 
 A file can be saved output, in which an entry only has to occur. One line without columns was probably typed, so the
-words beside an entry count too, as in `kubesim.scenario.typed_answer`.
+words beside an entry count too, as in `kubesim.scenario.spec.typed_answer`.
 """
 
 import re
@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from kubesim.lessons.exercise.whole_words import find_entry, pattern_of
-from kubesim.scenario.typed_answer import CONTEXT, Mention, Verdict, is_beside_or, is_bound, is_negated
+from kubesim.scenario.spec.typed_answer import CONTEXT, Mention, Verdict, is_beside_or, is_bound, is_negated
 
 COLUMN_GAPS = re.compile(r"\t| {3}| {2}.+ {2}")
 KUBECTL_LINE = re.compile(r"kubectl |Error from server|No resources found")  # A command, or its message.

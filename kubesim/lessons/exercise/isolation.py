@@ -21,7 +21,7 @@ from kubesim.proxy.network_policy import (
     is_port_allowed,
     isolates,
 )
-from kubesim.scenario.check import World
+from kubesim.scenario.judging.check import World
 
 NAME_LABEL = "kubernetes.io/metadata.name"
 OTHER = "other"  # The name of a new namespace, and the value of a label that may have any value.

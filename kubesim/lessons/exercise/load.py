@@ -17,14 +17,14 @@ from kubesim.lessons.exercise.files import check_of
 from kubesim.lessons.exercise.parts import Part, parse_parts, printed_text
 from kubesim.lessons.exercise.schema import Access, ExerciseFile, ExerciseSpec, Unchanged, Value
 from kubesim.scenario import Loaded, Scenario, ScenarioError
-from kubesim.scenario.boot_addons import ADDONS_SECONDS
-from kubesim.scenario.check import parse_check
-from kubesim.scenario.documents import read_document
-from kubesim.scenario.doubts import doubts_in_command, warn_about
-from kubesim.scenario.load import check_check, check_command, check_contents, check_paths, written_out
-from kubesim.scenario.model import validated
-from kubesim.scenario.paths import problem_with
-from kubesim.scenario.schema import Check, Spec, Step
+from kubesim.scenario.judging.check import parse_check
+from kubesim.scenario.loading.documents import read_document
+from kubesim.scenario.loading.doubts import doubts_in_command, warn_about
+from kubesim.scenario.loading.load import check_check, check_command, check_contents, check_paths, written_out
+from kubesim.scenario.loading.paths import problem_with
+from kubesim.scenario.setup.boot_addons import ADDONS_SECONDS
+from kubesim.scenario.spec.model import validated
+from kubesim.scenario.spec.schema import Check, Spec, Step
 
 PREPARE_SECONDS = 20  # For each command that prepares the cluster.
 KUBELET_SUBRESOURCES = ("checkpoint", "configz", "healthz", "log", "metrics", "pods", "stats")  # Only in RBAC.

@@ -4,7 +4,7 @@ import re
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from kubesim.scenario.questions import Choice, Question
+from kubesim.scenario.spec.questions import Choice, Question
 
 CODE_OR_HEADING = re.compile(r"^```.*?^```$|^## +([^\n]+)$", re.MULTILINE | re.DOTALL)
 PREDICT = re.compile(r"^\*\*Predict:\*\*((?:.+\n?)+)", re.MULTILINE)

@@ -32,7 +32,7 @@ from kubesim.lessons.exercise.undecided.fields import Facts
 from kubesim.lessons.exercise.undecided.goals import Observed, deciding_result
 from kubesim.lessons.exercise.undecided.tracking import Unknown, UnknownResults
 from kubesim.proxy.path_log import undrawn_requests
-from kubesim.scenario.check import MISSING, ParsedCheck, World, parse_check, value_at
+from kubesim.scenario.judging.check import MISSING, ParsedCheck, World, parse_check, value_at
 from kubesim.sim import Clock
 from kubesim.sim.doubts import Doubt, Doubts
 

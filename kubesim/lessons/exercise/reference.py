@@ -7,7 +7,7 @@ import re
 
 from kubesim.lessons.exercise.schema import ExerciseFile
 from kubesim.scenario.reference import reachable, section
-from kubesim.scenario.schema import Scenario
+from kubesim.scenario.spec.schema import Scenario
 
 BEGIN = """# Exercise files
 

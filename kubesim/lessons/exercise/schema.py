@@ -8,10 +8,10 @@ from typing import Annotated, Any, Literal, Self
 
 from pydantic import BeforeValidator, Field, model_validator
 
-from kubesim.scenario.model import Model
-from kubesim.scenario.questions import Questions
-from kubesim.scenario.schema import Check, ClusterSpec, Metadata, Step
-from kubesim.scenario.values import Lines, Seconds, as_list
+from kubesim.scenario.spec.model import Model
+from kubesim.scenario.spec.questions import Questions
+from kubesim.scenario.spec.schema import Check, ClusterSpec, Metadata, Step
+from kubesim.scenario.spec.values import Lines, Seconds, as_list
 
 Sentence = Annotated[str, Field(min_length=1)]
 FILE_PATH = r"^[A-Za-z0-9_][\w.-]*(/[A-Za-z0-9_][\w.-]*)*$"

@@ -23,8 +23,8 @@ from kubesim.lessons.exercise.progress import Progress
 from kubesim.lessons.exercise.results import Result, doubts_of
 from kubesim.lessons.exercise.schema import Mistake, Repair
 from kubesim.scenario import ScenarioError
-from kubesim.scenario.nodes import cluster_of, nodes_of
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.setup.nodes import cluster_of, nodes_of
 from kubesim.sim import because
 from kubesim.sim.doubts import Doubt
 

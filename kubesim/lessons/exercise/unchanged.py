@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from kubesim.api.stored import Object
 from kubesim.history.where import MISSING, STEP, is_same, value_at
 from kubesim.lessons.exercise.schema import Unchanged
-from kubesim.scenario.check import World, parse_check
+from kubesim.scenario.judging.check import World, parse_check
 
 POD_SPEC = ("volumes[kube-api-access-*]", "*ontainers[*].volumeMounts[kube-api-access-*]", "ephemeralContainers")
 # What controllers, admission plugins and kubectl write, by kind.

@@ -23,7 +23,7 @@ SAME_INSTANT_SECONDS = 1e-6
 
 
 class StopSpec(msgspec.Struct, frozen=True):
-    """A stop as it is written. scenario/stops.py describes the fields."""
+    """A stop as it is written. scenario/spec/stops.py describes the fields."""
 
     title: str = ""
     say: str = ""

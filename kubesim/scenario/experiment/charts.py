@@ -16,8 +16,8 @@ from kubesim.scenario.experiment.readings import (
     latency_of,
 )
 from kubesim.scenario.experiment.schema import Chart, Color, Experiment, Mark, Measurement, ObjectCount, Series
-from kubesim.scenario.schema import Spec
-from kubesim.scenario.traffic import RequestResult
+from kubesim.scenario.running.traffic import RequestResult
+from kubesim.scenario.spec.schema import Spec
 
 BARS_MAX = 90
 BAR_SECONDS = (1, 2, 5, 10, 15, 30, 60)

@@ -7,8 +7,8 @@ from kubesim.scenario.experiment.charts import bar_seconds, chart_window, layout
 from kubesim.scenario.experiment.measurements import goal_text
 from kubesim.scenario.experiment.outcomes import experiment_of
 from kubesim.scenario.experiment.settings import Setting, settings_in
-from kubesim.scenario.loaded import Loaded
-from kubesim.scenario.parameters import as_text
+from kubesim.scenario.loading.loaded import Loaded
+from kubesim.scenario.spec.parameters import as_text
 
 
 def describe_experiment(loaded: Loaded) -> Object:

@@ -13,12 +13,12 @@ from kubesim.history.narration.events import What
 from kubesim.history.recording import ATTEMPT, Change, Observer
 from kubesim.presentation.stops.occurrences import RECORD_TYPES, occurrences_of, record_events
 from kubesim.presentation.stops.selection import Selector
-from kubesim.scenario.check import MISSING, parse_check, value_at
 from kubesim.scenario.experiment.readings import WHOLE, Readings, Sighting
 from kubesim.scenario.experiment.schema import Experiment, Moments, ObjectCount, parts_of
-from kubesim.scenario.schema import Check
-from kubesim.scenario.stops import kinds_of_targets
-from kubesim.scenario.traffic import Load
+from kubesim.scenario.judging.check import MISSING, parse_check, value_at
+from kubesim.scenario.running.traffic import Load
+from kubesim.scenario.spec.schema import Check
+from kubesim.scenario.spec.stops import kinds_of_targets
 from kubesim.sim.doubts import Doubt
 
 BEFORE_THE_RUN = -1.0

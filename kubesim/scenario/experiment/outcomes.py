@@ -9,10 +9,10 @@ from kubesim.scenario.experiment.charts import CaseCharts, case_charts, chart_wi
 from kubesim.scenario.experiment.measurements import Result, doubts_about, result_of
 from kubesim.scenario.experiment.readings import Readings, Window
 from kubesim.scenario.experiment.schema import Experiment
-from kubesim.scenario.load import RejectedError, load_scenario
-from kubesim.scenario.loaded import Loaded
-from kubesim.scenario.parameters import CASE
-from kubesim.scenario.runner import run_scenario
+from kubesim.scenario.loading.load import RejectedError, load_scenario
+from kubesim.scenario.loading.loaded import Loaded
+from kubesim.scenario.running.runner import run_scenario
+from kubesim.scenario.spec.parameters import CASE
 from kubesim.sim import run
 from kubesim.sim.doubts import Doubt
 

@@ -7,7 +7,7 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.presentation.stops.experiment import ExperimentOutline
 from kubesim.scenario.experiment.schema import Experiment, Moments, parts_of
-from kubesim.scenario.schema import Spec, Traffic
+from kubesim.scenario.spec.schema import Spec, Traffic
 
 NODES_BESIDE_PANEL_MAX = 3  # With more, the panel of requests would hide nodes.
 

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from kubesim.scenario.experiment.schema import Moments, ObjectCount
-from kubesim.scenario.schema import Check
-from kubesim.scenario.traffic import RequestResult
+from kubesim.scenario.running.traffic import RequestResult
+from kubesim.scenario.spec.schema import Check
 from kubesim.sim.doubts import Doubt
 
 WHOLE = ""  # The only row of a count that is not split by a field.

@@ -7,9 +7,9 @@ from pydantic import Field, model_validator
 from pydantic.alias_generators import to_camel
 
 from kubesim.api.durations import parse_duration
-from kubesim.scenario.model import Model
-from kubesim.scenario.schema import NAME, Check
-from kubesim.scenario.values import Seconds
+from kubesim.scenario.spec.model import Model
+from kubesim.scenario.spec.schema import NAME, Check
+from kubesim.scenario.spec.values import Seconds
 
 FieldPath = tuple[str | int, ...]
 CASES_MAX = 3

@@ -7,7 +7,7 @@ from typing import Any, Self
 
 from pydantic import Field, model_validator
 
-from kubesim.scenario.parameters import Parameter, as_text, is_same
+from kubesim.scenario.spec.parameters import Parameter, as_text, is_same
 
 COMBINATIONS_MAX = 100
 VALUES_MAX = 6

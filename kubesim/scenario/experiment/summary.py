@@ -8,8 +8,8 @@ from kubesim.scenario.experiment.measurements import goal_text
 from kubesim.scenario.experiment.outcomes import Outcome, experiment_of
 from kubesim.scenario.experiment.schema import Experiment
 from kubesim.scenario.experiment.settings import shown_settings
-from kubesim.scenario.last_stop import describe_doubts
-from kubesim.scenario.loaded import Loaded
+from kubesim.scenario.loading.loaded import Loaded
+from kubesim.scenario.teaching.last_stop import describe_doubts
 
 
 class Reading(NamedTuple):

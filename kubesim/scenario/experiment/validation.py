@@ -11,8 +11,8 @@ from kubesim.scenario.experiment.measurements import window_of
 from kubesim.scenario.experiment.readings import Window
 from kubesim.scenario.experiment.schema import Experiment, FieldPath, Moments, ObjectCount, parts_of
 from kubesim.scenario.experiment.settings import COMBINATIONS_MAX, settings_in
-from kubesim.scenario.parameters import CASE, PLACEHOLDER, Parameter
-from kubesim.scenario.schema import Check, Spec
+from kubesim.scenario.spec.parameters import CASE, PLACEHOLDER, Parameter
+from kubesim.scenario.spec.schema import Check, Spec
 
 ROOT = ("experiment",)
 Problem = tuple[FieldPath, str]  # The path is below `spec`.

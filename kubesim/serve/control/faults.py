@@ -10,9 +10,9 @@ from pydantic import ValidationError
 
 from kubesim.api.errors import BadRequestError, NotFoundError
 from kubesim.cluster import SimCluster
-from kubesim.scenario.faults import inject
-from kubesim.scenario.problems import words_of
-from kubesim.scenario.schema import Fault
+from kubesim.scenario.setup.faults import inject
+from kubesim.scenario.spec.problems import words_of
+from kubesim.scenario.spec.schema import Fault
 from kubesim.sim import UnknownTargetError
 
 Body = Mapping[str, Any]

@@ -52,8 +52,8 @@ def change_registry(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, A
     """Applies one change, written as in a scenario: {"publish": "example.com/app:2"}."""
     from pydantic import ValidationError
 
-    from kubesim.scenario.problems import words_of
-    from kubesim.scenario.registries import RegistryAction, act
+    from kubesim.scenario.spec.problems import words_of
+    from kubesim.scenario.spec.registries import RegistryAction, act
 
     try:
         action = RegistryAction.model_validate(dict(body))

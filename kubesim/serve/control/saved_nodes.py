@@ -24,7 +24,7 @@ def described_nodes(loaded: Loaded | None) -> Described:
     """The nodes that a scenario's file describes, by name."""
     if loaded is None:
         return {}
-    from kubesim.scenario.nodes import nodes_of
+    from kubesim.scenario.setup.nodes import nodes_of
 
     return {node.name: node for node in nodes_of(loaded.scenario, loaded.folder)}
 

@@ -46,9 +46,9 @@ from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.runtime import Registries
 from kubesim.runtime.well_known_tags import absence_of, is_local_image
 from kubesim.scenario import Loaded
-from kubesim.scenario.defaults import settings_of
-from kubesim.scenario.origin import SAVE
-from kubesim.scenario.schema import Fault
+from kubesim.scenario.spec.defaults import settings_of
+from kubesim.scenario.spec.origin import SAVE
+from kubesim.scenario.spec.schema import Fault
 from kubesim.serve.control.images import IMAGE_LOADED
 from kubesim.serve.profiles.profile import Settings
 from kubesim.sim import Record

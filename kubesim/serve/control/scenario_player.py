@@ -16,9 +16,9 @@ from kubesim.history.narration.events import Line
 from kubesim.history.recording.moments import FAULT
 from kubesim.presentation.picture.layout import announce_figure
 from kubesim.scenario import Loaded, ScenarioError
-from kubesim.scenario.boot_addons import ADDONS_SECONDS
-from kubesim.scenario.questions import Question
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.setup.boot_addons import ADDONS_SECONDS
+from kubesim.scenario.spec.questions import Question
 from kubesim.serve.workspace.suggestions import experiment_invitation, experiment_settings, invitation, repairs
 from kubesim.sim import SimulationError, Tasks, UnknownTargetError
 from kubesim.web.markdown import render, render_line, render_question
@@ -74,7 +74,7 @@ class Player:
             run.wait_for_answer = self._wait_for_answer
             run.step_lock = self._step_lock
             if shows_stops and loaded.scenario.spec.narrates_stops:
-                from kubesim.scenario.commentary import LiveCommentary  # It imports the figures.
+                from kubesim.scenario.teaching.commentary import LiveCommentary  # It imports the figures.
 
                 result = await LiveCommentary(loaded, self._log_line).play(run)
             else:

@@ -3,7 +3,7 @@
 from typing import Any
 
 from kubesim.scenario import Loaded
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
 from kubesim.serve.control.network import trace_packet_path
 from kubesim.serve.control.why_in_run import run_until
 from kubesim.sim import run

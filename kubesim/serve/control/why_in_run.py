@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from typing import Any
 
 from kubesim.scenario import Loaded
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
 from kubesim.serve.control.symptom import explain_symptom
 from kubesim.serve.control.why import Body, Fields, answer_as_data, inspected_histories, is_about_all
 from kubesim.sim import run

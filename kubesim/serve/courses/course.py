@@ -17,7 +17,7 @@ from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.files import write_given_files
 from kubesim.lessons.exercise.results import is_missed
 from kubesim.scenario import ScenarioError, load_scenario
-from kubesim.scenario.nodes import nodes_of
+from kubesim.scenario.setup.nodes import nodes_of
 from kubesim.serve.checkpoint.reading import read_checkpoint
 from kubesim.serve.control.client import ask
 from kubesim.serve.courses.exercise_cluster import settings_of

@@ -27,7 +27,7 @@ from kubesim.lessons.exercise.trial import play_start
 from kubesim.lessons.exercise.undecided.tasks import TaskDoubts
 from kubesim.lessons.exercise.undecided.tracking import UnknownResult
 from kubesim.scenario import Loaded, ScenarioError
-from kubesim.scenario.check import parse_check
+from kubesim.scenario.judging.check import parse_check
 from kubesim.serve.checkpoint.state import Position, SavedExercise
 from kubesim.serve.courses.hints import give_hint, hints_given
 from kubesim.serve.courses.profile_flag import with_profile_flag

@@ -7,7 +7,7 @@ from pathlib import Path
 from kubesim.api.consent import RUNS_PYTHON, Consent
 from kubesim.defaults import STORAGE_ADDONS
 from kubesim.lessons.exercise import Exercise, Task
-from kubesim.scenario.nodes import nodes_of, scheduler_of
+from kubesim.scenario.setup.nodes import nodes_of, scheduler_of
 from kubesim.serve.courses.task_run import TaskRun, task_run
 from kubesim.serve.errors import ServiceError
 from kubesim.serve.profiles import daemon

@@ -14,8 +14,8 @@ from kubesim.scenario import Loaded, ScenarioError, load_scenario, run_scenario
 from kubesim.scenario.experiment.outcomes import run_experiment
 from kubesim.scenario.experiment.readings import Readings
 from kubesim.scenario.experiment.summary import results_stop
-from kubesim.scenario.load import RejectedError
-from kubesim.scenario.parameters import as_text
+from kubesim.scenario.loading.load import RejectedError
+from kubesim.scenario.spec.parameters import as_text
 from kubesim.sim import SimulationError, run
 from kubesim.web import data_of
 from kubesim.web.manifests import manifests_of

@@ -28,8 +28,8 @@ from kubesim.etcd.balancer import current_state, load_state
 from kubesim.kubectl.shell.bash import describe_error
 from kubesim.lessons.course import LIBRARY
 from kubesim.scenario import Loaded, ScenarioError
-from kubesim.scenario.load import load_scenario
-from kubesim.scenario.nodes import node_names
+from kubesim.scenario.loading.load import load_scenario
+from kubesim.scenario.setup.nodes import node_names
 from kubesim.serve.checkpoint.restart import Restart, take_checkpoint
 from kubesim.serve.control.saved_nodes import save_nodes_on_change
 from kubesim.serve.control.scenario_player import seconds_to_reach

@@ -16,7 +16,7 @@ from kubesim.history.recording import decode_lines
 from kubesim.presentation.stops.selection import Omission
 from kubesim.presentation.stops.storyboard import storyboard_of
 from kubesim.scenario import Loaded, ScenarioError, load_scenario
-from kubesim.scenario.live_stops import describe_omission
+from kubesim.scenario.teaching.live_stops import describe_omission
 from kubesim.serve.disk_cache import CacheEntry
 from kubesim.serve.pinned_packages import Files, Progress, npm_package
 from kubesim.sim import SimulationError

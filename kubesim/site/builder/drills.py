@@ -7,10 +7,10 @@ import msgspec
 from kubesim.api.stored import Object
 from kubesim.lessons.course.headers import level_titles, title_in
 from kubesim.scenario import Loaded, ScenarioError, load_scenario
-from kubesim.scenario.goal import goal_of
-from kubesim.scenario.levels import Level
 from kubesim.scenario.library import drills
-from kubesim.scenario.rounds import Round, run_all_rounds, run_round
+from kubesim.scenario.spec.levels import Level
+from kubesim.scenario.teaching.goal import goal_of
+from kubesim.scenario.teaching.rounds import Round, run_all_rounds, run_round
 from kubesim.web.markdown import render, render_inline
 
 HOME_DRILL = "scheduler"

@@ -12,7 +12,7 @@ from kubesim.history.recording import decode_lines
 from kubesim.lessons.course import LIBRARY, Catalog, CourseProgress, overview, title_in
 from kubesim.lessons.course.headers import level_titles
 from kubesim.scenario import Loaded, load_scenario, run_scenario
-from kubesim.scenario.questions import result_name
+from kubesim.scenario.spec.questions import result_name
 from kubesim.serve.pinned_packages import Files
 from kubesim.sim import run
 from kubesim.web import data_of, live_page

@@ -11,8 +11,8 @@ from typing import NamedTuple
 from kubesim.scenario import Loaded
 from kubesim.scenario.experiment.outcomes import Outcome, experiment_of, load_case
 from kubesim.scenario.experiment.settings import initial_settings
-from kubesim.scenario.load import RejectedError
-from kubesim.scenario.parameters import CASE
+from kubesim.scenario.loading.load import RejectedError
+from kubesim.scenario.spec.parameters import CASE
 from kubesim.serve.disk_cache import CacheEntry
 from kubesim.serve.pinned_packages import Files, Progress
 from kubesim.sim import collecting_rarely

@@ -11,8 +11,8 @@ from urllib.parse import urlsplit
 import msgspec
 
 from kubesim.lessons.course import LIBRARY, Catalog, title_in
-from kubesim.scenario.nodes import node_names
-from kubesim.scenario.parameters import CASE
+from kubesim.scenario.setup.nodes import node_names
+from kubesim.scenario.spec.parameters import CASE
 from kubesim.serve.control.client import ask
 from kubesim.serve.courses.course import is_unfinished, settings_for
 from kubesim.serve.courses.hints import forget_hints

@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubesim.lessons.glossary import read_glossary
-from kubesim.scenario.documents import read_document
 from kubesim.scenario.errors import ScenarioError
+from kubesim.scenario.loading.documents import read_document
 from kubesim.site.manual import CONTENTS, DECISIONS, Page, table_of_contents
 
 GLOSSARY = "glossary"

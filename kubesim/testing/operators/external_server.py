@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from kubesim.cluster import SimCluster
-from kubesim.scenario.boot_addons import boot_addons
+from kubesim.scenario.setup.boot_addons import boot_addons
 from kubesim.serve.daemon.temporary_endpoint import served
 from kubesim.sim import SimLoop, run
 from kubesim.sim.clock import wall_now

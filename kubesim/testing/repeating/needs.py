@@ -21,7 +21,7 @@ from kubesim.kubectl.manifests import parse_manifests
 from kubesim.kubelet import NodeConfig
 from kubesim.phrases import pluralize
 from kubesim.scenario import Loaded
-from kubesim.scenario.schema import Fault, Scenario
+from kubesim.scenario.spec.schema import Fault, Scenario
 from kubesim.sim.latencies import Subject
 from kubesim.testing.properties.counterexamples.scenario import (
     InexpressibleError,

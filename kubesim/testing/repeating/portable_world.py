@@ -14,7 +14,7 @@ from kubesim.cluster import NotReachedError, SimCluster
 from kubesim.compare.real_cluster.drivers import Driver, Operation, operations, undo_of
 from kubesim.compare.real_cluster.drivers.driver import UNDOES
 from kubesim.compare.real_cluster.renaming import QUESTIONS, WRITES, is_cluster_wide
-from kubesim.scenario.schema import Fault
+from kubesim.scenario.spec.schema import Fault
 from kubesim.testing.clusters import QUIET_SECONDS
 from kubesim.testing.conditions.over_time import PRESENT, SCOPE, ConditionScope
 from kubesim.testing.repeating.activity import Activity

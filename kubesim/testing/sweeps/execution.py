@@ -15,7 +15,7 @@ from kubesim.cluster import NotReachedError
 from kubesim.scenario import Loaded, ScenarioError, Verdict, find_scenario, load_scenario, run_scenario
 from kubesim.scenario.experiment.measurements import goal_text
 from kubesim.scenario.experiment.outcomes import experiment_of, run_experiment
-from kubesim.scenario.load import RejectedError
+from kubesim.scenario.loading.load import RejectedError
 from kubesim.sim import SimulationError, run
 from kubesim.sim.doubts import no_verdict
 from kubesim.testing.sweeps.runs import Goal, Outcome, Planned

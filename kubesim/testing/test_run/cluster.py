@@ -10,7 +10,7 @@ from kubesim.client.gate import WRITES
 from kubesim.cluster import CONTROL_PLANE, Component, SimCluster
 from kubesim.kubectl.command import unknown
 from kubesim.kubelet import NodeConfig
-from kubesim.scenario.boot_addons import boot_addons
+from kubesim.scenario.setup.boot_addons import boot_addons
 from kubesim.signatures import signature_of
 from kubesim.sim import Tasks
 from kubesim.testing.properties.races.lost_time import LOST_SECONDS_MAX, LostTime

@@ -9,7 +9,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.history.recording import Change, RecordingWriter
 from kubesim.history.recording.moments import FAULT, PROGRAM
-from kubesim.scenario.staged_run import recorded_events
+from kubesim.scenario.running.staged_run import recorded_events
 from kubesim.sim import Record
 
 

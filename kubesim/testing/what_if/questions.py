@@ -15,8 +15,8 @@ from kubesim.flags.delays import extra_delays
 from kubesim.kubectl import KubectlError
 from kubesim.phrases import pluralize
 from kubesim.scenario import Loaded
-from kubesim.scenario.nodes import cluster_of
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.setup.nodes import cluster_of
 from kubesim.testing.applications.model.disruptions import Blocked, crashed, drain_nodes
 from kubesim.testing.applications.model.workloads import Workload, current, desired_replicas, workload_of
 from kubesim.testing.what_if.answer import Answer, Move

@@ -9,8 +9,8 @@ import pytest
 from kubesim.cluster import SimCluster
 from kubesim.history.imported import SNAPSHOT_FILE
 from kubesim.scenario import load_scenario
-from kubesim.scenario.nodes import cluster_of
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.setup.nodes import cluster_of
 from kubesim.sim import run
 from tests.explained import ask, rules_of
 

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from kubesim.scenario import library, load_scenario
-from kubesim.scenario.parameters import as_text
+from kubesim.scenario.spec.parameters import as_text
 
 # A pattern for the output of each "Try" line with --set. tests/e2e/programs/test_documentation.py runs the other lines.
 EFFECTS = {

@@ -8,7 +8,7 @@ import pytest
 from kubesim.cli.in_tab import attempt
 from kubesim.lessons.exercise import load_exercise
 from kubesim.scenario import load_scenario
-from kubesim.scenario.placeholders import unfilled_placeholders
+from kubesim.scenario.loading.placeholders import unfilled_placeholders
 from kubesim.serve.profiles.home import home_of_environment
 from tests.cli.conftest import Call, Files
 

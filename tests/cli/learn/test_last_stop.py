@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from kubesim.history.recording import decode_lines
-from kubesim.scenario.last_stop import describe_doubts
+from kubesim.scenario.teaching.last_stop import describe_doubts
 from kubesim.web import data_of
 from tests.cli.learn.test_no_verdict import JOB_SUCCEEDS, NODES_EXIST, UNRUN_JOB, WEB
 from tests.scenario.experiment.small import PEAK, STEPS, write_experiment

@@ -12,7 +12,7 @@ from kubesim.cli.teach.new_copies import COMMANDS
 from kubesim.lessons.course import LIBRARY, Catalog, is_scenario
 from kubesim.lessons.exercise import load_exercise
 from kubesim.scenario import load_scenario
-from kubesim.scenario.placeholders import unfilled_placeholders
+from kubesim.scenario.loading.placeholders import unfilled_placeholders
 from tests.cli.conftest import Call, Files
 
 

@@ -13,8 +13,8 @@ from kubesim.cli.teach.new import new
 from kubesim.drafts.trial import check_lesson
 from kubesim.scenario import load_scenario
 from kubesim.scenario.experiment.outcomes import run_experiment
-from kubesim.scenario.live_stops import LiveStops
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.teaching.live_stops import LiveStops
 from kubesim.sim import run
 from tests.drafts.applications import POSTGRES, compose_file, database, manifests_file, tier
 

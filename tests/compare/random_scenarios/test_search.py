@@ -34,11 +34,11 @@ from kubesim.controllers.replica_set_status import count_replicas
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import LESSON, REPLAY
 from kubesim.scenario import load_scenario
-from kubesim.scenario.check import parse_check
-from kubesim.scenario.nodes import cluster_of
-from kubesim.scenario.outline import Outline
-from kubesim.scenario.runner import ScenarioRun
-from kubesim.scenario.schema import Check
+from kubesim.scenario.judging.check import parse_check
+from kubesim.scenario.loading.outline import Outline
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.setup.nodes import cluster_of
+from kubesim.scenario.spec.schema import Check
 from kubesim.sim import run
 
 NAMES = ("node-1", "node-2")

@@ -12,7 +12,7 @@ from kubesim.compare.real_cluster.drivers import CommandFailedError, Operation, 
 from kubesim.compare.real_cluster.drivers.driver import KUBELET, LINK, NODE, run_command
 from kubesim.compare.real_cluster.drivers.programs import program_needed
 from kubesim.compare.real_cluster.errors import RealClusterError
-from kubesim.scenario.schema import Fault
+from kubesim.scenario.spec.schema import Fault
 from kubesim.sim import Simulation
 from kubesim.sim.real_time import run_in_wall_time
 

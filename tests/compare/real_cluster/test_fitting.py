@@ -28,7 +28,7 @@ from kubesim.compare.real_cluster.session import describe_replay
 from kubesim.compare.real_cluster.static_pods import StaticPod, mirror_names, why_impossible
 from kubesim.compare.real_cluster.wanted_images import WantedImages
 from kubesim.scenario import Loaded, library, load_scenario, run_scenario
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
 from kubesim.sim import run
 
 CONTROL_PLANE = "node-role.kubernetes.io/control-plane"

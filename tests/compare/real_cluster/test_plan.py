@@ -9,7 +9,7 @@ from kubesim.compare.real_cluster.drivers import choose
 from kubesim.compare.real_cluster.plan import Plan, PlannedStep, check_command, make_plan, why_not_replayable
 from kubesim.kubectl import parse_command
 from kubesim.scenario import library, load_scenario
-from kubesim.scenario.nodes import node_names
+from kubesim.scenario.setup.nodes import node_names
 
 REPLAYABLE = [name for name, path in library().items() if load_scenario(path).scenario.spec.replayable]
 

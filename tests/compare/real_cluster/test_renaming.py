@@ -11,7 +11,7 @@ from kubesim.api.wire import Options, Request, Response
 from kubesim.client.client import Client
 from kubesim.compare.real_cluster.fitting import node_map
 from kubesim.compare.real_cluster.renaming import RenamedTransport, Renaming, Substitutions
-from kubesim.scenario.replay import StandIn
+from kubesim.scenario.spec.replay import StandIn
 
 NODES_OF = {"node-1": "minikube", "node-2": "minikube-m02"}
 OURS = "kubesim-x-abc12"

@@ -21,10 +21,10 @@ from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.recorded_run import run_of
 from kubesim.history.compare.runs import compare_runs
 from kubesim.scenario import load_scenario
-from kubesim.scenario.counterexample_spec import Counterexample
-from kubesim.scenario.outline import Outline
-from kubesim.scenario.runner import ScenarioRun
-from kubesim.scenario.staged_run import StagedRun
+from kubesim.scenario.loading.outline import Outline
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.running.staged_run import StagedRun
+from kubesim.scenario.spec.counterexample import Counterexample
 from kubesim.sim import run
 from kubesim.testing.repeating.limits import with_pytest_options
 

@@ -9,7 +9,7 @@ from kubesim.compare.scenarios.simulating import compare_with_simulation, simula
 from kubesim.history.compare.lesson_results import LessonResult, is_success, verdict_of
 from kubesim.history.compare.pair import Rules
 from kubesim.scenario import load_scenario
-from kubesim.scenario.outline import Outline
+from kubesim.scenario.loading.outline import Outline
 
 SCENARIO = """
 apiVersion: kubesim.dev/v1alpha1

@@ -11,7 +11,7 @@ from kubesim.compare.scenarios.simulating import compare_with_simulation, predic
 from kubesim.history.compare.pair import Rules
 from kubesim.history.compare.runs import Report
 from kubesim.scenario import Loaded, load_scenario
-from kubesim.scenario.outline import Outline
+from kubesim.scenario.loading.outline import Outline
 
 SCENARIO = """
 apiVersion: kubesim.dev/v1alpha1

@@ -16,7 +16,7 @@ from kubesim.lessons.exercise import exercises, load_exercise
 from kubesim.lessons.exercise.schema import Mistake, Repair
 from kubesim.scenario import load_scenario
 from kubesim.scenario.experiment.settings import combinations
-from kubesim.scenario.questions import Question
+from kubesim.scenario.spec.questions import Question
 from kubesim.serve.control.client import ask
 from kubesim.serve.courses.progress import loaded_step, save_position
 from kubesim.serve.errors import ServiceError

@@ -31,7 +31,7 @@ from kubesim.lessons.exercise import load_exercise
 from kubesim.lessons.exercise.goal_shell import run_within, ssh
 from kubesim.lessons.exercise.trial import attempt_at
 from kubesim.scenario import load_scenario
-from kubesim.scenario.nodes import cluster_of
+from kubesim.scenario.setup.nodes import cluster_of
 from kubesim.serve.daemon.temporary_endpoint import served
 from kubesim.sim import run
 from kubesim_fidelity.kubectl.comparison import AGE

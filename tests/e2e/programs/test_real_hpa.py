@@ -11,9 +11,9 @@ import pytest
 from kubesim.api.resources import DEPLOYMENTS
 from kubesim.flags.table import METRIC_RESOLUTION
 from kubesim.scenario import Loaded, find_scenario, load_scenario
-from kubesim.scenario.nodes import cluster_of
-from kubesim.scenario.overrides import flag_overrides
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.loading.overrides import flag_overrides
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.setup.nodes import cluster_of
 from kubesim.sim import run
 from kubesim.testing import executable
 from kubesim.testing.conditions.over_time import PRESENT

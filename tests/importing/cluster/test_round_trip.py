@@ -13,8 +13,8 @@ from kubesim.importing.cluster.objects import KINDS, listed_resources
 from kubesim.importing.cluster.snapshot import record_snapshot
 from kubesim.kubelet import KubeletConfiguration, NodeConfig
 from kubesim.scenario import load_scenario
-from kubesim.scenario.nodes import cluster_of
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.setup.nodes import cluster_of
 from kubesim.sim import run
 from kubesim.why import RecordingHistory
 from kubesim.why.overview import overview

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from kubesim.lessons.exercise.answer_text import Entry, judge_text
 from kubesim.lessons.exercise.files import judge
 from kubesim.lessons.exercise.schema import File
-from kubesim.scenario.typed_answer import ASK_AGAIN
+from kubesim.scenario.spec.typed_answer import ASK_AGAIN
 
 PODS = "NAME    READY   STATUS    RESTARTS   AGE\nweb-0   0/1     Pending   0          2m\n"
 

@@ -14,7 +14,7 @@ from kubesim.lessons.exercise.files import judge, read, write_given_files
 from kubesim.lessons.exercise.schema import File
 from kubesim.lessons.exercise.trial import play_start, trial
 from kubesim.scenario import ScenarioError
-from kubesim.scenario.nodes import cluster_of
+from kubesim.scenario.setup.nodes import cluster_of
 
 TEXT = """\
 apiVersion: kubesim.dev/v1alpha1

@@ -13,7 +13,7 @@ from kubesim.presentation.figures.whole_cluster.calls import COMPONENTS
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.scenario import find_scenario, load_scenario
 from kubesim.scenario.library import library
-from kubesim.scenario.live_stops import LiveStops
+from kubesim.scenario.teaching.live_stops import LiveStops
 from tests.e2e.conftest import require
 from tests.presentation.stops.lessons import final_state, lesson_rows, lesson_stops, rows_of
 

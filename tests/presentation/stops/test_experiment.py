@@ -13,7 +13,7 @@ from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.scenario import load_scenario
 from kubesim.scenario.experiment.outcomes import experiment_of
 from kubesim.scenario.experiment.outline import outline_of
-from kubesim.scenario.traffic import OVERLOADED
+from kubesim.scenario.running.traffic import OVERLOADED
 from tests.presentation.stops.rows import decision, end, step, write
 
 

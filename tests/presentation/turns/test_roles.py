@@ -4,7 +4,7 @@ import pytest
 
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.scenario import ScenarioError, find_scenario, load_scenario
-from kubesim.scenario.rounds import run_round
+from kubesim.scenario.teaching.rounds import run_round
 from kubesim.web import data_of
 from tests.manual_drill import write_drill
 from tests.presentation.stops.lessons import rows_of

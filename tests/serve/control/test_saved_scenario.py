@@ -19,7 +19,7 @@ from kubesim.cluster import SimCluster
 from kubesim.history.recording.moments import resource_made_up
 from kubesim.history.scenario_writer import ScenarioWriter
 from kubesim.scenario import find_scenario, load_scenario
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
 from kubesim.serve.control.saved_scenario import saved_scenario, section_of, zipped
 from kubesim.serve.daemon.control_api import PREFIX, Control
 from kubesim.serve.profiles.profile import Settings

@@ -14,7 +14,7 @@ from kubesim.cluster import SimCluster
 from kubesim.grading.journal_replay import replay
 from kubesim.history.narration.words import SEPARATE_CONTROL_PLANE
 from kubesim.scenario import load_scenario
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
 from kubesim.serve.checkpoint.faults import active_faults
 from kubesim.serve.control.action_runner import PAUSED
 from kubesim.serve.control.actions import actions_on, requests_of

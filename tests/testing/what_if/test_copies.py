@@ -8,8 +8,8 @@ from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.importing.cluster import assemble, fetch, write_scenario
 from kubesim.scenario import Loaded, load_scenario
-from kubesim.scenario.nodes import cluster_of
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.setup.nodes import cluster_of
 from kubesim.testing.what_if import ask, crash, drain, scale
 
 TEMPLATE = {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "web", "image": "nginx"}]}}

@@ -8,9 +8,9 @@ import re
 from kubesim.api.errors import ApiError
 from kubesim.api.resources import find_resource
 from kubesim.kubectl import KubectlError
-from kubesim.scenario.boot_addons import boot_addons
-from kubesim.scenario.failed_requests import explain_failed_request
-from kubesim.scenario.registries import RegistryAction, act
+from kubesim.scenario.running.failed_requests import explain_failed_request
+from kubesim.scenario.setup.boot_addons import boot_addons
+from kubesim.scenario.spec.registries import RegistryAction, act
 from kubesim.serve.control.why import explain_object
 from kubesim.testing.applications.model.workloads import Workload
 from kubesim.testing.applications.searching.inspection import fix_for

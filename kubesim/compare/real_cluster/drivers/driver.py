@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubesim.compare.real_cluster.drivers.programs import host_environment, real_minikube_needed
-from kubesim.scenario.schema import Fault
+from kubesim.scenario.spec.schema import Fault
 from kubesim.system.processes import detached, find_program, split_command
 
 OUTPUT_SHOWN = 300

@@ -28,8 +28,8 @@ from kubesim.compare.real_cluster.in_pod.container import (
     target_settings,
 )
 from kubesim.compare.real_cluster.preparation import POLL_SECONDS, PULL_POLLS_MAX, bound_pod, pull_error
-from kubesim.scenario.schema import Traffic
-from kubesim.scenario.traffic_report import OK_CODES, BaseLoad
+from kubesim.scenario.judging.traffic_report import OK_CODES, BaseLoad
+from kubesim.scenario.spec.schema import Traffic
 
 CONTROL_PORT = 8080
 CLIENT_CPU = "100m"  # Without a request, a client gets almost no CPU while its node starts containers.

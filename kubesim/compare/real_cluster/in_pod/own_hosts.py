@@ -8,7 +8,7 @@ import msgspec
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.compare.real_cluster.renaming import DEFAULT
-from kubesim.scenario.schema import Spec
+from kubesim.scenario.spec.schema import Spec
 
 LOOPBACK = ("localhost", "127.0.0.1")
 API_SERVICE = "kubernetes"

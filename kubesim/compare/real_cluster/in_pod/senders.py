@@ -10,8 +10,8 @@ from kubesim.compare.real_cluster.in_pod.own_hosts import own_hosts_of
 from kubesim.compare.real_cluster.renaming import DEFAULT
 from kubesim.compare.real_cluster.requirements import Requirements
 from kubesim.scenario import Loaded
-from kubesim.scenario.nodes import node_names
-from kubesim.scenario.schema import Traffic
+from kubesim.scenario.setup.nodes import node_names
+from kubesim.scenario.spec.schema import Traffic
 
 RATE_MAX = 50
 SERVICE_SUFFIXES = ("", "svc", "svc.cluster.local", "svc.cluster.local.")

@@ -37,8 +37,8 @@ from kubesim.containers.profile import (
 from kubesim.containers.program import ENDS, SERVES
 from kubesim.containers.web_servers import NGINX_PAGE
 from kubesim.runtime.well_known_tags import absence_of, is_local_image
-from kubesim.scenario.containers import behaviour
-from kubesim.scenario.schema import Spec
+from kubesim.scenario.spec.containers import behaviour
+from kubesim.scenario.spec.schema import Spec
 
 TEMPLATES = ((), ("spec", "template"), ("spec", "jobTemplate", "spec", "template"))
 CONTAINER_LISTS = ("initContainers", "containers")

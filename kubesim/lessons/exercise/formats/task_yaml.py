@@ -15,7 +15,7 @@ from pathlib import Path
 from kubesim.lessons.exercise.formats.fields import Fields, name_of
 from kubesim.lessons.exercise.task import ANSWER, Check, Step, Task
 from kubesim.scenario import ScenarioError
-from kubesim.scenario.documents import read_document
+from kubesim.scenario.loading.documents import read_document
 
 FILE = "task.yaml"
 EXPECTATIONS = {

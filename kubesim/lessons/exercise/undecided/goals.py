@@ -15,7 +15,7 @@ from kubesim.lessons.exercise.schema import Command, File, Goal
 from kubesim.lessons.exercise.undecided.fields import Facts, named_object, outcome_of, results_in_field
 from kubesim.lessons.exercise.undecided.scripts import reads_of
 from kubesim.lessons.exercise.undecided.tracking import UnknownResult
-from kubesim.scenario.check import ParsedCheck, parse_check
+from kubesim.scenario.judging.check import ParsedCheck, parse_check
 
 
 class Observed(NamedTuple):

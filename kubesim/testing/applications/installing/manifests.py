@@ -6,9 +6,9 @@ from pathlib import Path
 
 from kubesim.api.stored import Object
 from kubesim.kubectl.manifests import ManifestError, parse_manifests, read_text
-from kubesim.scenario import origin
-from kubesim.scenario.documents import read_document
 from kubesim.scenario.errors import ScenarioError
+from kubesim.scenario.loading.documents import read_document
+from kubesim.scenario.spec import origin
 from kubesim.system.processes import quote_path
 
 TEST_APP = "| kubesim test app -"

@@ -23,9 +23,9 @@ from kubesim.flags.extra_config import ExtraConfig
 from kubesim.history.scenario_writer import files_of, scenario_named, write_files
 from kubesim.kubectl.manifests import ManifestError
 from kubesim.scenario import Loaded, ScenarioError, load_scenario
-from kubesim.scenario.defaults import settings_of
-from kubesim.scenario.origin import TEST_APP
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.spec.defaults import settings_of
+from kubesim.scenario.spec.origin import TEST_APP
 from kubesim.sim import run
 from kubesim.system.files import make_private_directory, write_private_files
 from kubesim.testing.applications.installing.assumptions import BEHAVIOR, Installation, install, plan_installation

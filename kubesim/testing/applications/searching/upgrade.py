@@ -17,7 +17,7 @@ from kubesim.history.scenario_writer import write_files
 from kubesim.kubectl import Kubectl
 from kubesim.kubectl.errors import FAILURES
 from kubesim.phrases import join_names
-from kubesim.scenario.runner import ScenarioRun
+from kubesim.scenario.running.runner import ScenarioRun
 from kubesim.sim import run
 from kubesim.testing.applications.diagnosis import upgrade_fixes
 from kubesim.testing.applications.diagnosis.routing import lost_backends

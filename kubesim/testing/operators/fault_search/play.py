@@ -26,7 +26,7 @@ from kubesim.cluster.reader import UnknownKindError
 from kubesim.defaults import EARLIER_DEFAULTS
 from kubesim.kubectl import KubectlError
 from kubesim.runtime import HOLLOW
-from kubesim.scenario.boot_addons import boot_addons
+from kubesim.scenario.setup.boot_addons import boot_addons
 from kubesim.signatures import signature_of
 from kubesim.sim import Chance, DeadlockError, LivelockError, Process, run
 from kubesim.sim.orders import DelayedOrder, PriorityOrder

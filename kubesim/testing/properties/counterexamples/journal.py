@@ -26,7 +26,7 @@ from kubesim.kubectl.command import Command
 from kubesim.kubectl.documents import step_manifests
 from kubesim.kubectl.manifests import parse_manifests
 from kubesim.kubectl.terminal import StepTerminal
-from kubesim.scenario.traffic import Load
+from kubesim.scenario.running.traffic import Load
 from kubesim.signatures import signature_of
 from kubesim.sim import Host, Record, because
 from kubesim.sim.loop import nanoseconds

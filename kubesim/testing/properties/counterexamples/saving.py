@@ -11,10 +11,10 @@ from kubesim.history.appendix import appendix_of
 from kubesim.history.recording.scope import APPENDIX
 from kubesim.history.scenario_writer import SECRETS_NOTICE, has_secrets_notice
 from kubesim.presentation.stops.counterexample.reads import COUNTEREXAMPLE
-from kubesim.scenario.counterexample import describe_end, end_of_failure, reads_of, traffic_facts
-from kubesim.scenario.counterexample_spec import Counterexample
-from kubesim.scenario.state_facts import facts_of
-from kubesim.scenario.traffic import Load
+from kubesim.scenario.judging.state_facts import facts_of
+from kubesim.scenario.running.counterexample import describe_end, end_of_failure, reads_of, traffic_facts
+from kubesim.scenario.running.traffic import Load
+from kubesim.scenario.spec.counterexample import Counterexample
 from kubesim.testing.properties.counterexamples.directory import RECORDING, claim_directory, replace_files
 from kubesim.testing.properties.counterexamples.journal import Journal
 from kubesim.testing.properties.counterexamples.naming import (

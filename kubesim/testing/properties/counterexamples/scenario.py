@@ -15,13 +15,13 @@ from kubesim.history.recording.facts import pod_state
 from kubesim.history.scenario_writer import scenario_named, with_secrets_notice
 from kubesim.kubelet import NodeConfig, default_nodes
 from kubesim.scenario import Loaded, load_scenario
-from kubesim.scenario.counterexample import follow_last_instant
-from kubesim.scenario.counterexample_spec import Counterexample
-from kubesim.scenario.fingerprint import fingerprint_of
-from kubesim.scenario.origin import PYTEST
-from kubesim.scenario.runner import ScenarioRun
-from kubesim.scenario.schema import ClusterSpec, NodeSpec
-from kubesim.scenario.state_facts import ZONE
+from kubesim.scenario.judging.state_facts import ZONE
+from kubesim.scenario.loading.fingerprint import fingerprint_of
+from kubesim.scenario.running.counterexample import follow_last_instant
+from kubesim.scenario.running.runner import ScenarioRun
+from kubesim.scenario.spec.counterexample import Counterexample
+from kubesim.scenario.spec.origin import PYTEST
+from kubesim.scenario.spec.schema import ClusterSpec, NodeSpec
 from kubesim.sim import run
 from kubesim.sim.loop import nanoseconds
 from kubesim.system.files import write_private_files

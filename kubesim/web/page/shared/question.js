@@ -1,5 +1,5 @@
 // @ts-check
-// A question of a lesson or exercise: choices or free text, and the feedback, as scenario/questions.py gives it.
+// A question of a lesson or exercise: choices or free text, and the feedback, as scenario/spec/questions.py gives it.
 
 import { make, mark } from "./dom.js";
 import { proseElements } from "./prose.js";

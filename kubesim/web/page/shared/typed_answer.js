@@ -1,5 +1,5 @@
 // @ts-check
-// The rule that judges a typed answer, as in scenario/typed_answer.py. tests/js/typed_answer.json has the cases of both.
+// The rule that judges a typed answer, as in scenario/spec/typed_answer.py. tests/js/typed_answer.json has the cases of both.
 
 /** @typedef {{text: string, before: string, after: string}} Mention A number or a word in an answer, with the text beside it. */
 

@@ -1,6 +1,6 @@
 // @ts-check
 // The goal of a drill's level: the order of its rounds, and the streak that completes it.
-// kubesim/scenario/goal.py has the same rules for a terminal.
+// kubesim/scenario/teaching/goal.py has the same rules for a terminal.
 
 /** @typedef {{streak: number, isShuffled: boolean, refutes: string[][], first?: number}} Goal */
 /** @typedef {{streak: number, length: number, isReached: boolean, index: number, plays: number[], planned: number[]}} GoalState */

@@ -14,7 +14,7 @@ import pytest
 from kubesim.compare.real_cluster.in_pod.client import client_settings
 from kubesim.compare.real_cluster.in_pod.container import COMMAND, settings_variable
 from kubesim.compare.real_cluster.in_pod.stand_ins import StandIns
-from kubesim.scenario.schema import Traffic
+from kubesim.scenario.spec.schema import Traffic
 
 LOOPBACK = "127.0.0.1"
 

@@ -24,11 +24,11 @@ from kubesim.presentation.stops.counterexample.limits import LIMITS
 from kubesim.presentation.stops.counterexample.reads import Reads, format_value
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.scenario import load_scenario, run_scenario
-from kubesim.scenario.counterexample import pytest_command
-from kubesim.scenario.counterexample_spec import Counterexample
-from kubesim.scenario.fingerprint import fingerprint_of
-from kubesim.scenario.outline import Outline
-from kubesim.scenario.state_text import describe_state, describe_workload, ranked_workloads
+from kubesim.scenario.judging.state_text import describe_state, describe_workload, ranked_workloads
+from kubesim.scenario.loading.fingerprint import fingerprint_of
+from kubesim.scenario.loading.outline import Outline
+from kubesim.scenario.running.counterexample import pytest_command
+from kubesim.scenario.spec.counterexample import Counterexample
 from kubesim.sim import run
 from kubesim.testing import ClusterMachine, always, checked_cluster, never
 from kubesim.testing.properties.counterexamples.directory import OWNER, claim_directory

@@ -5,8 +5,8 @@ import pytest
 from kubesim.history.recording import read_recording
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.scenario import load_scenario
-from kubesim.scenario.counterexample import pytest_command, reads_of
-from kubesim.scenario.runner import run_scenario
+from kubesim.scenario.running.counterexample import pytest_command, reads_of
+from kubesim.scenario.running.runner import run_scenario
 from kubesim.sim import run
 from tests.stored import STORED
 

@@ -8,7 +8,7 @@ from hypothesis.stateful import invariant, rule
 
 from kubesim.presentation.stops.counterexample.reads import Reads
 from kubesim.scenario import load_scenario
-from kubesim.scenario.state_text import describe_state
+from kubesim.scenario.judging.state_text import describe_state
 from kubesim.testing import ClusterMachine, always, install_application, survives
 from kubesim.testing.availability import drain
 from tests.kubelet.test_late_objects import KUBELET, change, start, use

@@ -1,0 +1,1 @@
+"""Evaluates a scenario's expectations, on a simulated or a real cluster."""
