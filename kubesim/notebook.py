@@ -44,7 +44,7 @@ from kubesim.sim import Record, SimLoop
 from kubesim.sim.simulation import resume, virtual_loop
 from kubesim.testing.test_run.failure_timeline import Story
 from kubesim.web import report_of
-from kubesim.why.answer_text import lines_of, sections_of
+from kubesim.why.questions.answer_text import lines_of, sections_of
 
 __all__ = ["Cluster"]
 

@@ -7,7 +7,7 @@ compared returns a `Decision`, which a plan function returns together with its a
 A routine rule may belong in one of these tables, whose comments state their effects. `tests/test_rule_names.py` checks
 the spelling of their entries.
 
-- `UNINFORMATIVE` in `why/standing.py`
+- `UNINFORMATIVE` in `why/decisions/standing.py`
 - `ROUTINE_RULES` in `presentation/stops/news.py`
 - `MINOR_TYPES` in `presentation/stops/experiment.py`
 - `ROUTINE_TYPES` in `presentation/stops/listing.py`

@@ -8,7 +8,7 @@ from kubesim.api.resources import EVENTS, SERVICES
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.proxy.routes import OUTSIDE_ADDRESS
-from kubesim.why.packet import trace_packet
+from kubesim.why.network.packet import trace_packet
 
 
 def service(name: str, **spec: object) -> Object:

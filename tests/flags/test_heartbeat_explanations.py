@@ -8,9 +8,9 @@ from kubesim.cluster import SimCluster
 from kubesim.history.recording import RecordingWriter
 from kubesim.testing.test_run.failure_timeline import Story
 from kubesim.why import ClusterHistory, RecordingHistory
-from kubesim.why.outages import node_outage
-from kubesim.why.standing import standing_of
-from kubesim.why.upcoming import deadlines
+from kubesim.why.decisions.standing import standing_of
+from kubesim.why.decisions.upcoming import deadlines
+from kubesim.why.outages.components import node_outage
 
 
 async def until_readiness_changes(cluster):

@@ -9,7 +9,7 @@ from kubesim.api.traffic import ANSWERED, LOST, PROXY_CURRENT, PROXY_RULES, PROX
 from kubesim.cluster import SimCluster
 from kubesim.proxy.leaving import REMOVAL_SECONDS
 from kubesim.testing import checked_cluster
-from kubesim.why.packet import trace_packet
+from kubesim.why.network.packet import trace_packet
 from tests.proxy.test_reporter import reported
 from tests.proxy.test_stale_proxies import ask, endpoints, serve
 from tests.why.test_overview import ask as ask_why

@@ -10,9 +10,9 @@ from kubesim.cluster.earlier_rules import use_earlier_rules
 from kubesim.why import ClusterHistory
 from kubesim.why.attempts.case import recorded_cases
 from kubesim.why.attempts.explanation import find_cause
-from kubesim.why.connectivity import network_findings
 from kubesim.why.inspection import inspected_history
-from kubesim.why.packet import trace_packet
+from kubesim.why.network.connectivity import network_findings
+from kubesim.why.network.packet import trace_packet
 
 
 @pytest.mark.cluster(nodes=1)

@@ -10,7 +10,7 @@ from kubesim.api.traffic import ANSWERED, LOST, Connection, HttpCall, Reply, ker
 from kubesim.cluster import SimCluster
 from kubesim.proxy.attempt_log import WINDOW_SECONDS
 from kubesim.proxy.network_policy import ConnectionAttempt, ConnectionEnd, is_port_allowed
-from kubesim.why.packet import trace_packet
+from kubesim.why.network.packet import trace_packet
 
 pytestmark = pytest.mark.cluster(nodes=2)
 

@@ -7,7 +7,7 @@ import pytest
 
 from kubesim.api.traffic import PROXY_RULES, PROXY_STALE, SERVICE_TRAFFIC
 from kubesim.proxy.reporter import PATHS_MAX, Path, bounded_paths
-from kubesim.why.packet import trace_packet
+from kubesim.why.network.packet import trace_packet
 from tests.proxy.test_stale_proxies import ask, serve
 
 

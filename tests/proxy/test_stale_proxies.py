@@ -10,7 +10,7 @@ from kubesim.api.traffic import ANSWERED, LOST, REFUSED, Connection, HttpCall, R
 from kubesim.cluster import SimCluster
 from kubesim.proxy import MODES, ProxyConfig
 from kubesim.proxy.tunnel import ServiceTunnel
-from kubesim.why.packet import trace_packet
+from kubesim.why.network.packet import trace_packet
 
 WEB: Object = {
     "apiVersion": "v1",

@@ -12,7 +12,7 @@ from kubesim.scenario.running.traffic import Load
 from kubesim.scenario.spec.schema import Traffic
 from kubesim.serve.control.symptom import explain_symptom
 from kubesim.serve.control.why import explain_object
-from kubesim.why.packet import trace_packet
+from kubesim.why.network.packet import trace_packet
 
 pytestmark = pytest.mark.cluster(nodes=2, behavior="plausible")
 POSTGRES = {"image": "postgres:17", "env": [{"name": "POSTGRES_PASSWORD", "value": "example"}]}

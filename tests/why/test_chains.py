@@ -15,7 +15,7 @@ from kubesim.sim import run
 from kubesim.testing.strategies import FaultAt, fault_schedules
 from kubesim.testing.workloads import made, selected, template, workloads
 from kubesim.why import ClusterHistory, why
-from kubesim.why.changes import Chain, Link, own_changes
+from kubesim.why.decisions.changes import Chain, Link, own_changes
 
 troubles = st.sampled_from([5.0, 60.0, 400.0]).flatmap(
     lambda seconds: fault_schedules(until_seconds=seconds, processes=("scheduler", "controller-manager", "apiserver"))

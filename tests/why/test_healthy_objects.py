@@ -6,7 +6,7 @@ import pytest
 
 from kubesim.cluster import SimCluster
 from kubesim.testing.checks.explanations import Explanations
-from kubesim.why.recent import DEPENDENTS_MAX
+from kubesim.why.decisions.recent import DEPENDENTS_MAX
 from tests.explained import ask, said
 from tests.why.test_questions import run_step
 

@@ -4,7 +4,7 @@ import pytest
 
 from kubesim.api.errors import ForbiddenError, NotFoundError
 from kubesim.cluster import SimCluster
-from kubesim.why.overview import EXPLAINED_MAX
+from kubesim.why.questions.overview import EXPLAINED_MAX
 from tests.explained import ask
 from tests.why.test_references import answer_after
 

@@ -12,8 +12,8 @@ from kubesim.cluster import SimCluster
 from kubesim.containers.shell.net_tools import parse_url
 from kubesim.scenario.running.traffic import Load
 from kubesim.scenario.spec.schema import Traffic
-from kubesim.why.packet import PacketTrace, TraceError, target_of, trace_packet
-from kubesim.why.symptom import try_symptom
+from kubesim.why.network.packet import PacketTrace, TraceError, target_of, trace_packet
+from kubesim.why.questions.symptom import try_symptom
 
 WEB: Object = {
     "apiVersion": "v1",

@@ -147,7 +147,7 @@ async def test_a_taint_precedes_an_outage_that_has_ended(cluster: SimCluster) ->
 async def test_the_starts_of_many_replacements_do_not_displace_the_outage(
     cluster: SimCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("kubesim.why.timeline.RELATED_LINES_MAX", 3)
+    monkeypatch.setattr("kubesim.why.questions.timeline.RELATED_LINES_MAX", 3)
     await start_on_node_2(cluster, "Deployment")
     await power_off(cluster, 420)
     assert pod_events(cluster, "deploy/web") == ["deleted", "created"]

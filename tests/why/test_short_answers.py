@@ -4,7 +4,7 @@ import pytest
 
 from kubesim.scenario.setup.boot_addons import boot_addons
 from kubesim.serve.control.why import explain_object
-from kubesim.why.summary import PATH
+from kubesim.why.conclusion.summary import PATH
 from tests.why.test_questions import manifest
 from tests.why.test_summary import printed
 

@@ -3,7 +3,7 @@
 import pytest
 
 from kubesim.cli.inspect.why import add_profile
-from kubesim.why.answer_text import sections_of
+from kubesim.why.questions.answer_text import sections_of
 from tests.explained import ask
 
 FILLER = ("because you requested it with kubectl", "no other node passed its filters", "decides again")

@@ -11,8 +11,8 @@ from kubesim.api.resources import PODS, SERVICES
 from kubesim.kubectl.errors import PlainError
 from kubesim.proxy.attempt_log import RECORDS_MAX
 from kubesim.serve.control.why import explain_object
-from kubesim.why.packet import trace_packet
-from kubesim.why.summary import PATH
+from kubesim.why.conclusion.summary import PATH
+from kubesim.why.network.packet import trace_packet
 from tests.explained import ask, stated
 from tests.why.test_references import answer_after
 

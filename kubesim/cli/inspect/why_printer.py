@@ -9,7 +9,7 @@ import click
 def show(answer: dict[str, Any], *, verbose: bool = False) -> None:
     """Prints the sections of the answer, and with `verbose` the chain of causes as a timeline."""
     from kubesim.cli.shared.prose import prose_width, wrapped
-    from kubesim.why.answer_text import lines_of, sections_of
+    from kubesim.why.questions.answer_text import lines_of, sections_of
 
     width = prose_width(sys.stdout)
     if "snapshot" in answer:

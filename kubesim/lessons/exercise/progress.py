@@ -342,7 +342,7 @@ class Progress:
         A missing sender or an invalid target does not prove that traffic is blocked.
         """
         # Most exercises send no request.
-        from kubesim.why.packet import InvalidTargetError, TraceError, sender_of, trace_packet
+        from kubesim.why.network.packet import InvalidTargetError, TraceError, sender_of, trace_packet
 
         try:
             sender_of(self._cluster, request.from_, request.namespace)

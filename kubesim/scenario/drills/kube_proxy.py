@@ -29,7 +29,7 @@ from kubesim.scenario.drills.situation import (
 )
 from kubesim.scenario.drills.timeline import GRACE_SECONDS, Span, actions_during, run_timeline, spans_of
 from kubesim.sim.trace import Record
-from kubesim.why.packet import trace_packet
+from kubesim.why.network.packet import trace_packet
 
 FORWARD, LEAVE_OUT = BUTTONS = ("Forward", "Leave out")
 CONNECTIONS = 60

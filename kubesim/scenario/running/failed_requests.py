@@ -4,8 +4,8 @@ from functools import partial
 
 from kubesim.api.ownership import workload_of
 from kubesim.why import History
-from kubesim.why.answer import blockers_of
 from kubesim.why.attempts import describe_attempt, explain_attempt, recorded_cases
+from kubesim.why.questions.answer import blockers_of
 
 
 def explain_failed_request(past: History, command: str, since_ns: int) -> str:

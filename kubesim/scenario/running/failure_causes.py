@@ -18,7 +18,7 @@ from kubesim.sim import subject_name
 
 async def cause_of(cluster: SimCluster, reply: Reply, sender: str) -> str:
     """The cause of a failure, as a clause; "" if it is unknown. `sender` is the node whose rules chose the endpoint."""
-    from kubesim.why.packet import explain_failure  # In most scenarios, no request fails.
+    from kubesim.why.network.packet import explain_failure  # In most scenarios, no request fails.
 
     if reply.failed_call is not None:
         return await _cause_of_call(cluster, reply.failed_call.last())
@@ -48,7 +48,7 @@ async def cause_of_timeout(cluster: SimCluster, path: RequestPath, reached: Repl
 
 
 async def _cause_of_call(cluster: SimCluster, call: FailedCall) -> str:
-    from kubesim.why.packet import explain_call
+    from kubesim.why.network.packet import explain_call
 
     reply = call.result
     if not isinstance(reply, Reply):

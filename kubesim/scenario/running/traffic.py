@@ -38,7 +38,7 @@ from kubesim.scenario.running.failure_causes import cause_of, cause_of_timeout
 from kubesim.scenario.spec.packets import NO_NAME, TIMED_OUT, hops_field, short_url
 from kubesim.scenario.spec.schema import Traffic
 from kubesim.sim import Tasks
-from kubesim.why.sender import Sender, resolve_without_dns, with_loopback, with_resolver
+from kubesim.why.network.sender import Sender, resolve_without_dns, with_loopback, with_resolver
 
 OUTSIDE = "outside"
 NO_NAME_OUTSIDE = "name not found outside the cluster (send from a node or a Pod)"

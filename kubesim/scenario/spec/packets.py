@@ -12,7 +12,7 @@ from kubesim.scenario.spec.model import Model
 from kubesim.sim import Trace
 
 if TYPE_CHECKING:
-    from kubesim.why.packet import PacketTrace
+    from kubesim.why.network.packet import PacketTrace
 
 RECORDED_MAX = 10
 TIMED_OUT = "timed out"
@@ -45,7 +45,7 @@ async def send(cluster: SimCluster, step: PacketStep) -> str:
     Raises NotReachedError if the number of responses is not the expected one, and ValueError if the sender or the
     target does not exist.
     """
-    from kubesim.why.packet import trace_packet  # Most scenarios send none.
+    from kubesim.why.network.packet import trace_packet  # Most scenarios send none.
 
     paths: list[LazyPaths] = [[] for _ in range(step.times)]
     traces = [await trace_packet(cluster, step.from_, step.to, step.namespace, paths=each) for each in paths]

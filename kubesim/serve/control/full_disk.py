@@ -36,7 +36,7 @@ def is_full(folder: Path) -> bool:
 def with_full_disk(answer: dict[str, Any], problem: str) -> dict[str, Any]:
     """An answer of `why` with the full disk as its cause. No other remedy works until there is space."""
     if "problems" in answer:
-        from kubesim.why.overview import Problem
+        from kubesim.why.questions.overview import Problem
 
         return answer | {
             "problems": [msgspec.to_builtins(Problem(problem, [], remedy=REMEDY))],

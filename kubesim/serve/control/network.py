@@ -8,7 +8,7 @@ from kubesim.api.errors import BadRequestError, NotFoundError
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.proxy import MODES
-from kubesim.why.packet import TraceError, trace_packet
+from kubesim.why.network.packet import TraceError, trace_packet
 
 
 def proxy_rules(cluster: SimCluster, body: Object) -> Object:

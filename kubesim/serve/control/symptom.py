@@ -10,9 +10,9 @@ from kubesim.api.errors import BadRequestError
 from kubesim.cluster import SimCluster
 from kubesim.sim.blocking_work import off_loop
 from kubesim.why import ClusterHistory
-from kubesim.why.answer import as_data
-from kubesim.why.packet import TraceError
-from kubesim.why.symptom import explain_trial, has_failed, try_symptom
+from kubesim.why.network.packet import TraceError
+from kubesim.why.questions.answer import as_data
+from kubesim.why.questions.symptom import explain_trial, has_failed, try_symptom
 
 
 async def explain_symptom(cluster: SimCluster, body: Mapping[str, Any]) -> dict[str, Any]:

@@ -32,13 +32,13 @@ from kubesim.sim import Clock
 from kubesim.sim.blocking_work import off_loop
 from kubesim.sim.clock import UNIX_EPOCH, parse_timestamp_ns
 from kubesim.why import ClusterHistory, History, why
-from kubesim.why.answer import as_data, awaited_as_data
+from kubesim.why.decisions.upcoming import deadlines
+from kubesim.why.facts.reports import lacks_pods
 from kubesim.why.inspection import inspected_history
-from kubesim.why.overview import namespaces_of, overview, overview_of_all
-from kubesim.why.refusal import why_refused
-from kubesim.why.reports import lacks_pods
-from kubesim.why.timeline import timeline_of
-from kubesim.why.upcoming import deadlines
+from kubesim.why.questions.answer import as_data, awaited_as_data
+from kubesim.why.questions.overview import namespaces_of, overview, overview_of_all
+from kubesim.why.questions.refusal import why_refused
+from kubesim.why.questions.timeline import timeline_of
 
 Body = Mapping[str, Any]
 Fields = dict[str, Any]

@@ -11,7 +11,7 @@ from kubesim.serve.control.symptom import explain_symptom
 from kubesim.serve.control.why import Body, Fields, answer_as_data, inspected_histories, is_about_all
 from kubesim.sim import run
 from kubesim.why.inspection import inspected_history
-from kubesim.why.overview import overview_of_all
+from kubesim.why.questions.overview import overview_of_all
 
 SAME_INSTANT_SECONDS = 1e-6  # Steps at the requested time run first.
 

@@ -26,7 +26,7 @@ from kubesim.history.recording.writer import decode_lines
 from kubesim.serve.control.why import resource_and_name
 from kubesim.sim import Record
 from kubesim.why import Answer, ClusterHistory, History, RecordingHistory, why
-from kubesim.why.overview import overview
+from kubesim.why.questions.overview import overview
 
 NAMESPACE = "default"
 OBJECT = r"(?P<kind>[A-Z]\w+) (?!that )(?P<name>[a-z0-9](?:[-.\w]*\w)?)"

@@ -10,7 +10,7 @@ from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.history.narration.meaning import STARTING
 from kubesim.why import ClusterHistory, why
-from kubesim.why.reports import container_statuses
+from kubesim.why.facts.reports import container_statuses
 
 EQUAL_PODS = ("ReplicaSet", "ReplicationController", "Job")  # The Pods of these owners differ only in their names.
 

@@ -12,7 +12,7 @@ from kubesim.api.services import TERMINAL_PHASES, balancer_addresses
 from kubesim.api.stored import Stored
 from kubesim.api.traffic import ATTEMPT_FAILED
 from kubesim.sim import Record
-from kubesim.why.past import History, shared
+from kubesim.why.past.history import History, shared
 from kubesim.why.root_cause import RootCause
 
 CASES_MAX = 50

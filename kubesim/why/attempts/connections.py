@@ -13,16 +13,16 @@ from kubesim.proxy.outside import OUTSIDE
 from kubesim.sim import Record, subject_name
 from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.attempts.case import Case, Cause, departed_pod, named, target_pod, target_service
-from kubesim.why.described_ports import described_ports_notice
-from kubesim.why.fault_text import fault_statement
-from kubesim.why.node_network import delays_of, unready_proxy_pod
-from kubesim.why.observations import selected_pods
-from kubesim.why.outages import node_outage, outage
-from kubesim.why.overload import current_overloads, overload_at, overload_root
-from kubesim.why.past import History
-from kubesim.why.reports import container_statuses
+from kubesim.why.containers.described_ports import described_ports_notice
+from kubesim.why.containers.overload import current_overloads, overload_at, overload_root
+from kubesim.why.facts.observations import selected_pods
+from kubesim.why.facts.reports import container_statuses
+from kubesim.why.facts.state import ready_endpoints, slices_of
+from kubesim.why.outages.components import node_outage, outage
+from kubesim.why.outages.fault_text import fault_statement
+from kubesim.why.outages.node_network import delays_of, unready_proxy_pod
+from kubesim.why.past.history import History
 from kubesim.why.root_cause import RootCause
-from kubesim.why.state import ready_endpoints, slices_of
 from kubesim.why.statement import SIMULATOR_LIMIT
 
 ANY_ADDRESS_REMEDY = "Only a program that listens on 0.0.0.0 accepts connections from outside its Pod."

@@ -7,7 +7,7 @@ from kubesim.api.traffic import AT_DNS, AT_INGRESS
 from kubesim.why.attempts.case import Case, named, target_service
 from kubesim.why.attempts.ingresses import ingresses_for
 from kubesim.why.attempts.lookups import service_of_name
-from kubesim.why.past import History
+from kubesim.why.past.history import History
 
 
 def edited_since(past: History, case: Case) -> str:

@@ -32,9 +32,9 @@ from kubesim.why.attempts.ingresses import (
 )
 from kubesim.why.attempts.lookups import DNS_SERVICE, missing_dns_service, service_of_name, unknown_name
 from kubesim.why.attempts.policies import denied_connection
-from kubesim.why.diagnosis import continued, workload_name
-from kubesim.why.observations import ROOT_CAUSE
-from kubesim.why.past import History
+from kubesim.why.conclusion.diagnosis import continued, workload_name
+from kubesim.why.facts.observations import ROOT_CAUSE
+from kubesim.why.past.history import History
 from kubesim.why.root_cause import SPEC, RootCause
 from kubesim.why.statement import Statement
 

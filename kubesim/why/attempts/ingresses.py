@@ -8,10 +8,10 @@ from kubesim.api.traffic import NO_TLS, UNTRUSTED
 from kubesim.phrases import join_names
 from kubesim.sim import Effect, subject_name
 from kubesim.why.attempts.case import Cause, named
-from kubesim.why.past import History
+from kubesim.why.decisions.standing import latest_decisions
+from kubesim.why.facts.state import ready_endpoints
+from kubesim.why.past.history import History
 from kubesim.why.references import find_unresolved
-from kubesim.why.standing import latest_decisions
-from kubesim.why.state import ready_endpoints
 
 INGRESS_NAMESPACE = "ingress-nginx"
 PROTOCOL = "nginx.ingress.kubernetes.io/backend-protocol"

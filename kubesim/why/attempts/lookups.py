@@ -9,11 +9,11 @@ from kubesim.kubelet.container.pod_names import DOMAIN, hostname_of, resolver_of
 from kubesim.proxy.outside import OUTSIDE
 from kubesim.why.attempts.case import Cause, named
 from kubesim.why.attempts.ingresses import has_host
-from kubesim.why.diagnosis import workload_name
-from kubesim.why.past import History
+from kubesim.why.conclusion.diagnosis import workload_name
+from kubesim.why.facts.state import ready_endpoints
+from kubesim.why.past.history import History
 from kubesim.why.references import describe_missing
 from kubesim.why.root_cause import NAME, RootCause
-from kubesim.why.state import ready_endpoints
 from kubesim.why.statement import SIMULATOR_LIMIT
 
 # Common top-level domains whose names do not resolve here. In `wikipedia.fr`, the second label is no namespace.

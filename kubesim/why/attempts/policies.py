@@ -20,9 +20,9 @@ from kubesim.proxy.network_policy import (
     isolates,
 )
 from kubesim.why.attempts.case import Case, Cause, named, pod_at, target_pod
-from kubesim.why.past import History
+from kubesim.why.facts.state import labels_of
+from kubesim.why.past.history import History
 from kubesim.why.root_cause import RootCause
-from kubesim.why.state import labels_of
 
 RULES_MAX = 3
 

@@ -27,13 +27,13 @@ from kubesim.why.attempts.explanation import Blockers, describe_attempt, explain
 from kubesim.why.attempts.ingresses import INGRESS_NAMESPACE, ingresses_for, serves_host
 from kubesim.why.attempts.lookups import is_external, labels_of_name, service_of_name
 from kubesim.why.attempts.policies import connection_of, isolating_policies
-from kubesim.why.diagnosis import WAITS_FOR_CONTAINER
-from kubesim.why.observations import is_selected
-from kubesim.why.past import History
-from kubesim.why.recent import RECENT_NS
+from kubesim.why.conclusion.diagnosis import WAITS_FOR_CONTAINER
+from kubesim.why.conclusion.relevance import distinct
+from kubesim.why.decisions.recent import RECENT_NS
+from kubesim.why.facts.observations import is_selected
+from kubesim.why.facts.reports import container_statuses
+from kubesim.why.past.history import History
 from kubesim.why.references.reference import pod_fields
-from kubesim.why.relevance import distinct
-from kubesim.why.reports import container_statuses
 from kubesim.why.root_cause import RootCause
 from kubesim.why.statement import Statement, age
 

@@ -14,7 +14,7 @@ from kubesim.sim.clock import parse_timestamp_ns
 from kubesim.why.findings import Inspection
 from kubesim.why.inspection.endpoints import EndpointInspector
 from kubesim.why.inspection.infrastructure import changed_manifests, dns_answers
-from kubesim.why.past import ClusterHistory
+from kubesim.why.past.history import ClusterHistory
 
 
 async def inspected_history(cluster: SimCluster, namespace: str, until_ns: int | None = None) -> ClusterHistory:

@@ -27,12 +27,12 @@ from kubesim.flags.delays import extra_delays
 from kubesim.proxy.endpoint import endpoints_of
 from kubesim.why.attempts.connections import ANY_ADDRESS_REMEDY, describe_forwarding
 from kubesim.why.attempts.ingresses import PROTOCOL_REMEDY, REWRITE_REMEDY
-from kubesim.why.described_ports import described_ports_notice
+from kubesim.why.containers.described_ports import described_ports_notice
+from kubesim.why.facts.observations import is_selected
 from kubesim.why.findings import Finding, Inspection
-from kubesim.why.health import GRACE_SECONDS
 from kubesim.why.inspection.mixed_endpoints import remedy_for_mixed_endpoints
-from kubesim.why.observations import is_selected
-from kubesim.why.past import History
+from kubesim.why.past.history import History
+from kubesim.why.questions.health import GRACE_SECONDS
 
 PODS_MAX = 500
 LOAD_SECONDS = 60  # With the default flags, older requests no longer affect an HPA's metrics.

@@ -4,7 +4,7 @@ from kubesim.api.meta import controller_of
 from kubesim.api.ownership import workload_of
 from kubesim.api.services import selector_of
 from kubesim.api.stored import Stored
-from kubesim.why.past import History
+from kubesim.why.past.history import History
 
 # A selector with one of these labels would lose Pods at the next rollout, or select only one replica.
 GENERATED_LABELS = (

@@ -11,10 +11,10 @@ from kubesim.api.services import LAST_APPLIED
 from kubesim.api.stored import Object, Stored
 from kubesim.apiserver.admission.limit_ranger import ANNOTATION
 from kubesim.sim import subject_name
-from kubesim.why.past import History
+from kubesim.why.decisions.standing import latest_decisions
+from kubesim.why.past.history import History
 from kubesim.why.references.names import CONTAINERS
 from kubesim.why.references.reference import Unresolved, fields_at, pod_fields
-from kubesim.why.standing import latest_decisions
 
 SHORTAGES = ("scheduler.insufficient-resources", "scheduler.exceeds-allocatable")
 

@@ -8,7 +8,7 @@ from kubesim.api.pod_references import CLAIM, Reference, pod_references
 from kubesim.api.resources import RESOURCES
 from kubesim.api.stored import Stored
 from kubesim.apiserver.auth.policy import bootstrap_objects
-from kubesim.why.past import History
+from kubesim.why.past.history import History
 from kubesim.why.references.reference import ALWAYS, POD_SPECS, REFERS, Field, Unresolved, cite, fields_at, pod_fields
 from kubesim.why.references.search import find_missing, find_missing_key, key_of
 from kubesim.why.root_cause import NAME, RootCause

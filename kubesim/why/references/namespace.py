@@ -7,9 +7,9 @@ from kubesim.api.meta import controller_of, field
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Stored
 from kubesim.sim import subject_name
+from kubesim.why.facts.observations import is_selected
 from kubesim.why.findings import Finding
-from kubesim.why.observations import is_selected
-from kubesim.why.past import History
+from kubesim.why.past.history import History
 from kubesim.why.references.names import PULL_SECRET, missing_names
 from kubesim.why.references.network import ingress_references, named_ports, peer_references, selector_references
 from kubesim.why.references.reference import ALWAYS, Unresolved

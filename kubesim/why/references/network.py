@@ -7,8 +7,8 @@ from kubesim.api.selectors import equality_selector, label_selector
 from kubesim.api.services import DEFAULT_INGRESS_CLASS, INGRESS_CLASS_ANNOTATION
 from kubesim.api.stored import Object, Stored
 from kubesim.phrases import join_names
-from kubesim.why.observations import selected_pods
-from kubesim.why.past import History
+from kubesim.why.facts.observations import selected_pods
+from kubesim.why.past.history import History
 from kubesim.why.references.names import CONTAINERS
 from kubesim.why.references.reference import ALWAYS, Field, Unresolved, cite, fields_at, pod_fields, title
 from kubesim.why.references.search import find_unmatched, there_are

@@ -14,7 +14,7 @@ from kubesim.apiserver.auth.policy import bootstrap_objects
 from kubesim.apiserver.auth.rbac import RBAC_KINDS, Grant, Grants, RbacIndex, Subject, bound_subjects, subjects_of
 from kubesim.apiserver.auth.users import SERVICE_ACCOUNT_PREFIX, User
 from kubesim.sim import Record
-from kubesim.why.past import History
+from kubesim.why.past.history import History
 from kubesim.why.references.names import missing_names
 from kubesim.why.references.reference import title
 from kubesim.why.references.search import similarity

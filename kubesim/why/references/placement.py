@@ -10,7 +10,7 @@ from kubesim.api.views import Node, PodSpec, Taint
 from kubesim.api.views.base import read
 from kubesim.kubelet.admission import matches_node_affinity
 from kubesim.phrases import join_names
-from kubesim.why.past import History
+from kubesim.why.past.history import History
 from kubesim.why.references.network import SELECTS
 from kubesim.why.references.reference import POD_SPECS, Field, Unresolved, cite, pod_fields, title
 from kubesim.why.references.search import find_unmatched, near_names, similarity, there_are

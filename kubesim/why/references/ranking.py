@@ -6,17 +6,17 @@ from msgspec.structs import replace
 
 from kubesim.api.stored import Stored
 from kubesim.sim import subject_name
-from kubesim.why.diagnosis import workload_name
-from kubesim.why.past import History
+from kubesim.why.conclusion.diagnosis import workload_name
+from kubesim.why.conclusion.relevance import TIMERS, distinct
+from kubesim.why.decisions.standing import ROUTINE
+from kubesim.why.past.history import History
 from kubesim.why.references import network, placement
 from kubesim.why.references.defaults import defaulted_limits, defaulted_requests
 from kubesim.why.references.names import missing_names
 from kubesim.why.references.reference import ALWAYS, POD_SPECS, Unresolved
 from kubesim.why.references.search import find_missing
 from kubesim.why.references.storage import claim_references, sub_path_references
-from kubesim.why.relevance import TIMERS, distinct
 from kubesim.why.root_cause import RootCause
-from kubesim.why.standing import ROUTINE
 from kubesim.why.statement import Statement
 
 Check = Callable[[History, Stored], Iterator[Unresolved]]

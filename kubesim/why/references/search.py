@@ -10,9 +10,9 @@ from kubesim.api.meta import field
 from kubesim.api.selectors import Selector
 from kubesim.api.stored import Stored
 from kubesim.phrases import NAMES_MAX, join_names
-from kubesim.why.past import History
+from kubesim.why.past.history import History
+from kubesim.why.past.related import matching
 from kubesim.why.references.reference import POD_SPECS, title
-from kubesim.why.related import matching
 from kubesim.why.statement import age
 
 SIMILAR = 0.7  # The smallest similarity of a near miss.

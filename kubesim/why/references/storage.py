@@ -7,11 +7,11 @@ from kubesim.api.services import STORAGE_CLASS_ANNOTATION
 from kubesim.api.stored import Object, Stored
 from kubesim.api.volume_match import class_of
 from kubesim.sim import subject_name
-from kubesim.why.past import History
+from kubesim.why.decisions.standing import NO_MATCH, have_volumes_changed, latest_decisions
+from kubesim.why.past.history import History
 from kubesim.why.references.reference import Unresolved, cite, pod_fields
 from kubesim.why.references.search import find_missing, find_missing_key
 from kubesim.why.root_cause import NAME, RootCause
-from kubesim.why.standing import NO_MATCH, have_volumes_changed, latest_decisions
 
 CRASHES = ("kubelet.container.crash-loop", "kubelet.container.start-failed")
 WAITS_FOR_POD = "pvc.wait-for-scheduling"

@@ -17,7 +17,7 @@ from kubesim.scenario.running.runner import ScenarioRun
 from kubesim.scenario.setup.nodes import cluster_of
 from kubesim.sim import run
 from kubesim.why import RecordingHistory
-from kubesim.why.overview import overview
+from kubesim.why.questions.overview import overview
 
 SHOP = """\
 {apiVersion: v1, kind: Namespace, metadata: {name: shop}}

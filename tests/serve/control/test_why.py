@@ -12,7 +12,7 @@ from kubesim.cluster import SimCluster
 from kubesim.serve.control.why import moment
 from kubesim.serve.daemon.control_api import PREFIX, Control
 from kubesim.sim import Simulation
-from kubesim.why.answer_text import sections_of
+from kubesim.why.questions.answer_text import sections_of
 from tests.explained import rules_of, stated
 
 ADMIN = User("kubernetes-admin", (MASTERS,))

@@ -11,7 +11,7 @@ from kubesim.cli.inspect.top.signs import joined, plain
 from kubesim.cli.inspect.top.story import Line, Story
 from kubesim.cli.shared.prose import wrapped
 from kubesim.presentation.picture.beats import news_of
-from kubesim.why.answer_text import lines_of, sections_of
+from kubesim.why.questions.answer_text import lines_of, sections_of
 
 LINES_MAX = 200
 TIME_WIDTH = 10

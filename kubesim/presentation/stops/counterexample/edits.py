@@ -15,7 +15,7 @@ from kubesim.presentation.figures.cluster_state import key_of
 from kubesim.presentation.stops.counterexample.episodes import Episode
 from kubesim.presentation.stops.counterexample.reads import Reads, format_value
 from kubesim.presentation.stops.counterexample.relevance import PLAIN_FIELDS, Relevance
-from kubesim.why.applied import fields_of, manifest_of, short_path
+from kubesim.why.facts.applied import fields_of, manifest_of, short_path
 
 SETTINGS_MAX = 5  # Of all objects that an action creates.
 CHANGES_MAX = 4  # Of all objects that it changes.

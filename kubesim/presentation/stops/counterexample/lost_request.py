@@ -30,9 +30,9 @@ from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS, Cue, Stop
 from kubesim.sim import subject_name
 from kubesim.sim.loop import nanoseconds
 from kubesim.why import History, RecordingHistory
-from kubesim.why.answer import blockers_of
 from kubesim.why.attempts import Case, describe_attempt, explain_attempt, find_cause
 from kubesim.why.attempts.case import cases_since, departed_pod, named, target_pod
+from kubesim.why.questions.answer import blockers_of
 
 SPARE_POD_REMEDY = (
     "Keep one Pod Ready while another is replaced: use at least two replicas, a rolling update whose maxUnavailable is "

@@ -17,7 +17,7 @@ from kubesim.presentation.figures.cluster_state import ClusterState
 from kubesim.presentation.picture.entries import is_of_system, short
 from kubesim.presentation.stops.selection import SAME_INSTANT_SECONDS
 from kubesim.sim import DecisionRecord, Effect
-from kubesim.why.state import labels_of
+from kubesim.why.facts.state import labels_of
 
 HOSTNAME = "kubernetes.io/hostname"
 ACTION = "whenUnsatisfiable"

@@ -18,7 +18,7 @@ from kubesim.presentation.picture.entries import is_of_system
 from kubesim.presentation.stops.counterexample.reads import Reads, format_value, leaves_of
 from kubesim.presentation.stops.news import is_by_user
 from kubesim.sim import DecisionRecord
-from kubesim.why.applied import manifest_of
+from kubesim.why.facts.applied import manifest_of
 
 READ = 1.0
 RELATED = 0.9  # It shares its topmost owner with an object that was read.

@@ -15,7 +15,7 @@ from kubesim.sim import DecisionRecord, subject_name
 from kubesim.testing.applications.model.findings import Fix
 from kubesim.testing.applications.model.replication import with_caveats
 from kubesim.testing.applications.model.workloads import Workload, labels_of, pod_template
-from kubesim.why.diagnosis import SYMPTOMS
+from kubesim.why.conclusion.diagnosis import SYMPTOMS
 from kubesim.why.root_cause import RootCause
 from kubesim.why.statement import Statement
 

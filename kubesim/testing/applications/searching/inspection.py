@@ -53,7 +53,7 @@ from kubesim.testing.applications.searching.application import Application, Serv
 from kubesim.testing.applications.searching.environment import format_time
 from kubesim.testing.applications.searching.placement import Placement
 from kubesim.why import ClusterHistory, why
-from kubesim.why.diagnosis import SYMPTOMS
+from kubesim.why.conclusion.diagnosis import SYMPTOMS
 from kubesim.why.root_cause import RootCause
 from kubesim.why.statement import Statement
 

@@ -1,0 +1,1 @@
+"""Turns the reasons into a conclusion: selects the root cause, orders the reasons, and chooses the remedy."""

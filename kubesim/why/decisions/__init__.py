@@ -1,0 +1,1 @@
+"""Follows the components' recorded decisions from an object to the root cause of its state."""

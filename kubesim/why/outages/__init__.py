@@ -1,0 +1,1 @@
+"""Explains the injected faults that are in effect, and what they break."""

@@ -1,0 +1,1 @@
+"""Looks up what has happened: in a running cluster, or in a recording."""
