@@ -1,7 +1,7 @@
 # For rattler-build. It begins with the wheel (`python -m build`), since kubernetes-validate, which only building
 # needs, is no conda package. For conda-forge, `path` becomes the `url` and `sha256` of the released wheel.
 context:
-  version: "0.7.0"
+  version: "0.8.0"
 package:
   name: kubesim
   version: ${{ version }}
