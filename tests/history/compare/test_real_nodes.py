@@ -44,8 +44,9 @@ def test_these_real_runs_agree_with_their_lessons_on_either_side(file: str) -> N
     for a, b in ((real, ours), (ours, real)):
         report = judge_lesson(compare_runs([a], [b], Rules()), Rules())
         assert report.differences == ()
-        about_objects = (row for row in report.expectations if "requests from users" not in row.text)  # They sent none.
-        assert {row.status for row in about_objects} == {"agrees"}
+        assert report.expectations
+        for row in report.expectations:  # The real runs sent no requests.
+            assert row.status == ("not recorded" if "requests from users" in row.text else "agrees"), row.text
 
 
 @pytest.mark.parametrize(("rules", "counts"), [(Rules(), []), (Rules(strict=True), [("20 times", "4 times")])])
