@@ -19,10 +19,15 @@ class Moment(NamedTuple):
     value: Any
 
     @property
-    def text(self) -> str:
-        """`step 2: status.availableReplicas of deployment/web becomes 3`."""
+    def subject(self) -> str:
+        """`status.availableReplicas of deployment/web becomes 3`."""
         change = "begins" if self.value is True else f"becomes {self.value or 'none'}"
-        return f"step {self.step}: {self.fact.text} {change}"
+        return f"{self.fact.text} {change}"
+
+    @property
+    def text(self) -> str:
+        """The text of its expectation, which is unique in a case."""
+        return f"step {self.step}: {self.subject}"
 
 
 def moments_of(step: int, timeline: Timeline, end_seconds: float) -> dict[Moment, float]:

@@ -4,7 +4,6 @@ Hypothesis's own shrinker tries hundreds of candidates, and each real run takes 
 the few simplifications that `smaller_cases` lists.
 """
 
-import re
 from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum
 from pathlib import Path
@@ -12,6 +11,7 @@ from typing import NamedTuple
 
 from kubesim.api.stored import Object
 from kubesim.compare.random_scenarios.case import Case, smaller_cases
+from kubesim.compare.random_scenarios.moments import Moment
 from kubesim.compare.random_scenarios.scenario_files import Evidence, write_case, write_difference
 from kubesim.compare.random_scenarios.trials import Plan, plan_case
 from kubesim.compare.scenarios.errors import ComparisonError
@@ -65,7 +65,8 @@ class Comparison(NamedTuple):
     def differences(self) -> list[Difference]:
         """The differences, in the order of their steps."""
         remarks = {row.text: row.remark for row in self.report.expectations or ()}
-        found = (_difference_of(item.finding, remarks) for item in self.report.differences)
+        moments = {moment.text: moment for moment in self.plan.moments}
+        found = (_difference_of(item.finding, moments, remarks) for item in self.report.differences)
         return sorted(found, key=lambda difference: difference.step)
 
     def shares_a_difference(self, other: Comparison) -> bool:
@@ -75,11 +76,11 @@ class Comparison(NamedTuple):
         return are_different and any(each.subject in subjects for each in other.differences)
 
 
-def _difference_of(finding: Finding, remarks: Mapping[str, str]) -> Difference:
+def _difference_of(finding: Finding, moments: Mapping[str, Moment], remarks: Mapping[str, str]) -> Difference:
     if finding.aspect != "expectation":
         return Difference(finding.step, f"{finding.object}: {finding.what}", finding.expected, finding.found)
-    numbered = re.fullmatch(r"step (\d+): (.*)", finding.what)
-    step, subject = (int(numbered[1]), numbered[2]) if numbered else (finding.step, finding.what)
+    moment = moments.get(finding.what)  # The other expectations are about a command's output.
+    step, subject = (moment.step, moment.subject) if moment else (finding.step, finding.what)
     return Difference(step, subject, finding.expected, finding.found, remarks.get(finding.what, ""))
 
 
