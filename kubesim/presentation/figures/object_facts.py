@@ -9,10 +9,10 @@ from kubesim.api.pod_references import claim_names
 from kubesim.api.quantity import milli
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
+from kubesim.presentation.figures.amounts import MEMORY, format_amount
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, kind_of, node_of
 from kubesim.presentation.figures.job_counts import count_terminated
 from kubesim.presentation.figures.request_path.policies import describe_peer, describe_port
-from kubesim.presentation.figures.scheduling_rules import MEMORY, format_amount
 from kubesim.presentation.picture.entries import short, slice_of
 
 PODS_MAX = 4  # In one fact. The number of further Pods takes the place of one.

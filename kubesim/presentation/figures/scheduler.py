@@ -16,20 +16,16 @@ from kubesim.history.moment_order import Moment
 from kubesim.history.recording import ATTEMPT
 from kubesim.history.recording.moments import Write
 from kubesim.phrases import pluralize
+from kubesim.presentation.figures.amounts import CPU, MEMORY, allocatable_of, format_amount, format_range
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View, key_of, node_of
 from kubesim.presentation.figures.figure import Figure, Focus, Message
 from kubesim.presentation.figures.node_views import describe_pods
 from kubesim.presentation.figures.scheduling_rules import (
-    CPU,
     FIT,
     INDEPENDENT_OF_PODS,
-    MEMORY,
-    allocatable_of,
     classify,
     deciding_scores,
     describe_needs,
-    format_amount,
-    format_range,
     pod_terms,
     required_labels,
 )

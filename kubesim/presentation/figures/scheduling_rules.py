@@ -2,54 +2,43 @@
 
 from collections.abc import Sequence
 
-from kubesim.api.quantity import milli
 from kubesim.api.selectors import label_selector
 from kubesim.api.stored import Object
+from kubesim.presentation.figures.amounts import CPU, format_amount
 
-CPU = "cpu"
-MEMORY = "memory"
 FIT = "NodeResourcesFit"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 PLUGINS_MAX = 3
-# A part of a rejection's reason, the mark that selects it, and its heading. Stops reveal rejections in this order.
-REASONS = (
-    ("Insufficient", "resources", ""),
-    ("node affinity/selector", "node-affinity", "Node affinity"),
-    ("anti-affinity", "anti-affinity", "Pod anti-affinity"),
-    ("pod affinity", "filter", "Pod affinity"),
-    ("taint", "filter", "Untolerated taint"),
-    ("were unschedulable", "filter", "Cordoned"),
-    ("topology spread", "filter", "Topology spread"),
-    ("Too many pods", "filter", ""),
-)
-INDEPENDENT_OF_PODS = ("Node affinity", "Untolerated taint", "Cordoned")  # These stay true when a Pod leaves.
+
+# The headings of rejections. NodeResourcesFit's heading is its reason, such as "Insufficient cpu".
+CORDONED = "Cordoned"
+TAINT = "Untolerated taint"
+NODE_AFFINITY = "Node affinity"
+AFFINITY = "Pod affinity"
+ANTI_AFFINITY = "Pod anti-affinity"
+INDEPENDENT_OF_PODS = (NODE_AFFINITY, TAINT, CORDONED)  # These stay true when a Pod leaves.
+HEADINGS = {"NodeUnschedulable": CORDONED, "TaintToleration": TAINT, "PodTopologySpread": "Topology spread"}
 
 
 def classify(rejection: Object) -> tuple[str, str]:
-    """Returns the mark and the heading of an entry of an attempt's `rejected`."""
-    reason = next(iter(rejection["reasons"]), "")
-    found = ((mark, heading or reason) for part, mark, heading in REASONS if part in reason)
-    return next(found, ("filter", rejection["plugin"]))
+    """Returns the mark and the heading of an entry of an attempt's `rejected`.
 
-
-def allocatable_of(node: Object, resource: str) -> int:
-    """Returns what a Node offers, in thousandths."""
-    return milli(((node.get("status") or {}).get("allocatable") or {}).get(resource, 0))
-
-
-def format_amount(thousandths: int, resource: str) -> str:
-    """`0.5 CPU`, `2 CPUs`, `1.5 GiB`."""
-    if resource == CPU:
-        return f"{thousandths / 1000:g} {'CPUs' if thousandths > 1000 else 'CPU'}"
-    mebibytes = thousandths / 1000 / 2**20
-    return f"{mebibytes:.0f} MiB" if mebibytes < 1024 else f"{round(mebibytes / 1024, 1):g} GiB"
-
-
-def format_range(low: int, high: int, resource: str) -> str:
-    """`2 to 4 CPUs`, `512 MiB to 2 GiB`, or one amount if both read the same."""
-    start, end = format_amount(low, resource), format_amount(high, resource)
-    number, unit = start.split()
-    return end if start == end else f"{number if unit in end else start} to {end}"
+    The plugin decides. If it checks several rules, the first reason of its Status identifies the rule.
+    """
+    plugin: str = rejection["plugin"]
+    reason: str = next(iter(rejection["reasons"]), "")
+    match plugin, reason:
+        case "NodeResourcesFit", "Too many pods":
+            return "filter", reason
+        case "NodeResourcesFit", _:
+            return "resources", reason
+        case "NodeAffinity", "node(s) didn't match Pod's node affinity/selector":
+            return "node-affinity", NODE_AFFINITY
+        case "InterPodAffinity", "node(s) didn't match pod affinity rules":
+            return "filter", AFFINITY
+        case "InterPodAffinity", _:
+            return "anti-affinity", ANTI_AFFINITY
+    return "filter", HEADINGS.get(plugin, plugin)
 
 
 def required_labels(spec: Object) -> tuple[list[str], str]:

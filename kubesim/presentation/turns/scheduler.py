@@ -11,25 +11,20 @@ from kubesim.api.stored import Object
 from kubesim.history.moment_order import Moment
 from kubesim.history.recording import ATTEMPT
 from kubesim.phrases import join_names
+from kubesim.presentation.figures.amounts import CPU, allocatable_of, format_amount
 from kubesim.presentation.figures.cluster_state import ClusterState, node_of
 from kubesim.presentation.figures.scheduling_rules import (
-    CPU,
-    FIT,
-    allocatable_of,
-    classify,
-    deciding_scores,
-    format_amount,
-    required_labels,
-)
-from kubesim.presentation.turns.scheduler_facts import (
     AFFINITY,
     ANTI_AFFINITY,
     CORDONED,
+    FIT,
     NODE_AFFINITY,
     TAINT,
-    Candidate,
-    SchedulingFacts,
+    classify,
+    deciding_scores,
+    required_labels,
 )
+from kubesim.presentation.turns.scheduler_facts import Candidate, SchedulingFacts
 from kubesim.presentation.turns.scheduler_view import (
     NODES_MAX,
     NodeRow,

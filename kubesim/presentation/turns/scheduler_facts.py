@@ -9,17 +9,20 @@ from kubesim.api.scheduling import compile_terms, tolerates
 from kubesim.api.selectors import Selector, label_selector
 from kubesim.api.stored import Object, Stored
 from kubesim.api.views import Node, Pod, Taint, Toleration
-from kubesim.presentation.figures.scheduling_rules import CPU, MEMORY, allocatable_of, pod_terms, required_labels
+from kubesim.presentation.figures.amounts import CPU, MEMORY, allocatable_of
+from kubesim.presentation.figures.scheduling_rules import (
+    AFFINITY,
+    ANTI_AFFINITY,
+    CORDONED,
+    NODE_AFFINITY,
+    TAINT,
+    pod_terms,
+    required_labels,
+)
 from kubesim.presentation.picture.entries import total_requests
 from kubesim.presentation.turns.turn import require
 
 HOSTNAME = "kubernetes.io/hostname"
-# The headings of `classify` for the filters, besides "Insufficient cpu" and "Insufficient memory".
-CORDONED = "Cordoned"
-TAINT = "Untolerated taint"
-NODE_AFFINITY = "Node affinity"
-AFFINITY = "Pod affinity"
-ANTI_AFFINITY = "Pod anti-affinity"
 TERM_FIELDS = {AFFINITY: "podAffinity", ANTI_AFFINITY: "podAntiAffinity"}
 
 

@@ -6,8 +6,9 @@ from msgspec.structs import replace
 
 from kubesim.api.stored import Object
 from kubesim.api.views import Taint, Toleration
+from kubesim.presentation.figures.amounts import CPU, allocatable_of, format_amount
 from kubesim.presentation.figures.cluster_state import ClusterState, PodView, View
-from kubesim.presentation.figures.scheduling_rules import CPU, allocatable_of, format_amount, required_labels
+from kubesim.presentation.figures.scheduling_rules import required_labels
 from kubesim.presentation.picture.entries import total_requests
 from kubesim.presentation.turns.scheduler_facts import Candidate, SchedulingFacts
 from kubesim.presentation.turns.turn import require

@@ -7,11 +7,18 @@ import pytest
 import yaml
 
 from kubesim.history.recording import ATTEMPT
+from kubesim.presentation.figures.amounts import format_range
 from kubesim.presentation.figures.figure import Focus
 from kubesim.presentation.figures.scheduler import SchedulerFigure
-from kubesim.presentation.figures.scheduling_rules import REQUIRED, format_range, required_labels
+from kubesim.presentation.figures.scheduling_rules import REQUIRED, required_labels
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.scenario import find_scenario
+from kubesim.scheduler.framework.status import unschedulable
+from kubesim.scheduler.plugins import inter_pod_affinity, node_affinity
+from kubesim.scheduler.plugins.node_resources_fit import TOO_MANY_PODS
+from kubesim.scheduler.plugins.node_unschedulable import UNSCHEDULABLE
+from kubesim.scheduler.plugins.pod_topology_spread import MISSING_LABEL
+from kubesim.scheduler.plugins.taint_toleration import UNTOLERATED
 from tests.presentation.figures.scripted import Script
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_stops, rows_of
 
@@ -181,21 +188,47 @@ def test_bin_packing_fills_the_fullest_node_first():
     assert ["".join(each.pod.letter for each in node.packed) for node in nodes] == ["ABCDE", "F", "G"]
 
 
-def rejected(reason, spec):
+def rejected(plugin, status, spec):
     """A Pod does not fit the only node, which has Pod A in another namespace and Pod B in the same."""
     script = Script(SchedulerFigure)
     script.write("Node n")
     for key in ("Pod other/a", "Pod default/b"):
         script.write(key, spec={"nodeName": "n"})
     script.write("Pod default/c", spec=spec)
-    entry = {"reasons": [reason], "plugin": "", "words": "recorded", "nodes": ["n"]}
+    entry = {"reasons": list(status.reasons), "plugin": plugin, "words": "recorded", "nodes": ["n"]}
     script.record(ATTEMPT, pod="default/c", table={"rejected": [entry]})
     return script
 
 
-@pytest.mark.parametrize(("reason", "heading"), [("Insufficient cpu", ""), ("were unschedulable", "Cordoned")])
-def test_a_rejection_that_does_not_depend_on_pods_stays_when_one_leaves(reason, heading):
-    script = rejected(reason, {})
+@pytest.mark.parametrize(
+    ("plugin", "status", "verdict", "heading"),
+    [
+        ("NodeResourcesFit", unschedulable("Insufficient memory"), "resources", "Insufficient memory"),
+        ("NodeResourcesFit", unschedulable(TOO_MANY_PODS, "Insufficient cpu"), "filter", "Too many pods"),
+        ("NodeAffinity", node_affinity.DID_NOT_MATCH, "node-affinity", "Node affinity"),
+        ("NodeAffinity", node_affinity.ENFORCED, "filter", "NodeAffinity"),
+        ("NodeAffinity", node_affinity.CONFLICTING_TERMS, "filter", "NodeAffinity"),
+        ("InterPodAffinity", inter_pod_affinity.AFFINITY_RULES, "filter", "Pod affinity"),
+        ("InterPodAffinity", inter_pod_affinity.ANTI_AFFINITY_RULES, "anti-affinity", "Pod anti-affinity"),
+        ("InterPodAffinity", inter_pod_affinity.EXISTING_ANTI_AFFINITY_RULES, "anti-affinity", "Pod anti-affinity"),
+        ("TaintToleration", UNTOLERATED, "filter", "Untolerated taint"),
+        ("PodTopologySpread", MISSING_LABEL, "filter", "Topology spread"),
+        ("VolumeBinding", unschedulable('persistentvolumeclaim "taint-demo" not found'), "filter", "VolumeBinding"),
+        ("Licenses", unschedulable("Insufficient licenses"), "filter", "Licenses"),
+        ("Licenses", unschedulable(), "filter", "Licenses"),
+    ],
+)
+def test_a_rejection_is_shown_as_the_rule_that_its_plugin_has_checked(plugin, status, verdict, heading):
+    [node] = rejected(plugin, status, {}).state().nodes
+    assert (node.verdict, node.heading) == (verdict, heading)
+
+
+@pytest.mark.parametrize(
+    ("plugin", "status", "heading"),
+    [("NodeResourcesFit", unschedulable("Insufficient cpu"), ""), ("NodeUnschedulable", UNSCHEDULABLE, "Cordoned")],
+)
+def test_a_rejection_that_does_not_depend_on_pods_stays_when_one_leaves(plugin, status, heading):
+    script = rejected(plugin, status, {})
     script.write("Pod default/b", "DELETED", spec={"nodeName": "n"})
     assert script.state().nodes[0].heading == heading
 
@@ -203,7 +236,8 @@ def test_a_rejection_that_does_not_depend_on_pods_stays_when_one_leaves(reason, 
 @pytest.mark.parametrize(("scope", "detail"), [({}, "Pod B is here"), ({"namespaces": ["third"]}, "recorded")])
 def test_anti_affinity_blames_no_pod_outside_its_namespaces(scope, detail):
     term = {"labelSelector": {}, "topologyKey": "zone", **scope}
-    script = rejected("anti-affinity", {"affinity": {"podAntiAffinity": {REQUIRED: [term]}}})
+    spec = {"affinity": {"podAntiAffinity": {REQUIRED: [term]}}}
+    script = rejected("InterPodAffinity", inter_pod_affinity.ANTI_AFFINITY_RULES, spec)
     assert script.state().nodes[0].detail == detail
 
 
