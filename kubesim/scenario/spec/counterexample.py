@@ -19,7 +19,7 @@ class Counterexample(Model):
     state: dict[str, dict[str, Any]] = Field(
         min_length=1,
         description="Facts by object, such as `Deployment/web: {ready: 3, podsPerNode: [2, 1, 0]}`. Only the listed "
-        "facts are compared, so you can delete those that do not matter. With a misspelled one, the run passes.",
+        "facts are compared, so you can delete those that do not matter. A misspelled one never matches.",
     )
     test: str = Field(default="", description="The test's node ID for pytest, relative to the directory of `.kubesim`.")
     fingerprint: str = Field(
