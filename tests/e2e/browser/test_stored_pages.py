@@ -99,6 +99,14 @@ def test_results_under_separate_keys_and_a_streak_are_read(browser: Browser, sit
     assert browser.run(DONE) == ["experiment/pod-counts", "lesson/rollout-steps"]
 
 
+def test_the_stored_theme_is_applied(browser: Browser, site: str) -> None:
+    browser.open(f"{site}files/home.json")
+    browser.run(f"void Object.assign(localStorage, {(STORED / '0.8.0/local-storage.json').read_text('utf-8')})")
+    browser.open(site)
+    browser.until("document.querySelector('.outline')")
+    assert browser.run("document.documentElement.dataset.theme") == "dark"
+
+
 def test_the_stored_missed_and_skipped_questions_are_asked_again(browser: Browser, site: str, student: Student) -> None:
     browser.open(f"{site}?course=class-9&end")
     student.sees("Missed in The steps of a rollout, stop 1")

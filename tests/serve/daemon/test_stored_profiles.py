@@ -7,11 +7,83 @@ import pytest
 
 from kubesim.api.resources import EVENTS, PODS
 from kubesim.serve.checkpoint.local_volumes import create_local_directories
-from kubesim.serve.courses.course import is_unfinished
-from kubesim.serve.courses.progress import current_catalog, load_progress, loaded_step
+from kubesim.serve.courses.course import is_unfinished, settings_for
+from kubesim.serve.courses.progress import current_catalog, load_progress, load_stop, loaded_step
 from kubesim.serve.profiles.profile import Profile
 from tests.serve.daemon.service import serve
 from tests.stored import STORED, unpack_state
+
+
+@pytest.fixture
+def course_profile(home):
+    """The second exercise of a teacher's course, after the student has solved the first."""
+    shutil.copytree(STORED / "0.8.0/class-11", home / "class-11")
+    unpack_state("0.8.0/course-state.tar.gz", home / "state", home)
+    return Profile(home / "state", "exercise")
+
+
+def test_a_profile_keeps_its_default_flags_and_its_edited_metrics_server(home):
+    """The user has set 20 s in the Deployment. A start reverts that if the flag differs from the checkpoint's value."""
+    profile = Profile(home / "state", "minikube")
+    unpack_state("0.8.0/minikube-state.tar.gz", profile.home, home)
+    window = "sleep 61; kubectl get nodes.metrics.k8s.io -o jsonpath={.items[0].window}"
+
+    async def check(running):
+        assert await running.type(window) == "20s"
+        await running.ask("POST addons/metrics-server/disable")
+        await running.type("sleep 60")
+        await running.ask("POST addons/metrics-server/enable")
+        assert await running.type(window) == "1m0s"
+
+    serve(profile, check)
+
+
+def test_an_exercise_whose_directory_is_gone_starts_again_from_its_copy(home):
+    """Its setup applies a manifest of the parent directory."""
+    profile = Profile(home / "state", "report")
+    unpack_state("0.8.0/exercise-state.tar.gz", profile.home, home)
+    profile.begin_exercise()
+
+    async def check(running):
+        assert list(await running.verdicts()) == ["The Job has succeeded"]
+        assert await running.type("kubectl get configmap settings -o jsonpath={.data.format}") == "csv"
+
+    serve(profile, check)
+
+
+def test_an_exercise_keeps_its_undecided_goal_and_the_code_that_was_not_run(course_profile):
+    """The Pod of the Job report has been deleted. That of the Job running has skipped its code, and exits later."""
+
+    async def check(running):
+        doubts = running.cluster.sim.trace.doubts
+        [goal] = (await running.ask("GET exercise"))["goals"]
+        assert (goal["holds"], goal["undecided"]) == (False, True)
+        assert {doubt.container for doubt in doubts} == {"report", "finished"}
+        await running.cluster.run_for(300)
+        assert "did not run the code in container running of Job default/running" in list(doubts)[-1].reason
+
+    serve(course_profile, check)
+
+
+def test_a_course_keeps_the_files_of_each_step(course_profile, home):
+    """The student has edited notes.txt in both steps, but not task.txt, which the teacher changes here."""
+    file = home / "class-11/report/exercise.yaml"
+    file.write_text(file.read_text("utf-8").replace("Create a Job.", "Create two Jobs."), "utf-8")
+
+    def files_in(step, names):
+        course_profile.save_exercise(settings_for(step, course_profile.settings(), catalog))
+        course_profile.begin_exercise()
+        return serve(course_profile, lambda running: running.type(f"cat {names}")).splitlines()
+
+    catalog = current_catalog(course_profile.home)
+    assert files_in("exercise/node-name", "answer.txt notes.txt") == ["node-1", "Your notes", "One node"]
+    assert files_in("exercise/report", "task.txt notes.txt") == ["Create two Jobs.", "Your notes", "Use node"]
+
+
+def test_a_course_keeps_the_stop_at_which_the_student_has_left_a_lesson(course_profile):
+    catalog = current_catalog(course_profile.home)
+    progress = load_progress(course_profile.home, catalog)
+    assert (progress.course, progress.at, load_stop(course_profile.home, catalog)) == ("class-11", "lesson/drain", 3)
 
 
 def test_a_profile_keeps_its_rate_limits_its_chosen_durability_and_the_tag_that_a_pod_has_used(home):

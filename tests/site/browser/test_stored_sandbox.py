@@ -5,10 +5,10 @@ import re
 
 import pytest
 
-from kubesim.grading.journal_replay import read_journal, replay
+from kubesim.grading.journal_replay import OTHER_BUILD, read_journal, replay
 from kubesim.site.browser.links import pack_step
 from tests.site.browser.test_replay import Visit
-from tests.stored import EARLIER_DOWNLOAD, STORED
+from tests.stored import EARLIER_DOWNLOAD, RELEASE_0_8, STORED, use_later_version
 
 
 @pytest.mark.parametrize("from_snapshot", [False, True])
@@ -68,3 +68,27 @@ def test_a_tab_of_an_earlier_release_keeps_its_terminal_and_its_files_at_every_r
     assert again.screen.count("configmap/mine created") == 1
     assert "This work is from" not in again.screen
     assert "kube-proxy" in again.type("cat proxies")
+
+
+def test_a_stored_download_keeps_its_undecided_goal_and_names_its_releases_if_the_replay_differs(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    use_later_version(monkeypatch)
+    journal = read_journal(STORED / "0.8.0/report.tab.json", STORED / "0.8.0/class-11")
+    journal.segments[0].digest = journal.segments[0].build = "another"
+    replayed = replay(journal)
+    assert [goal["undecided"] for goal in replayed.sheet["goals"]] == [True]
+    assert replayed.notes()[:2] == [OTHER_BUILD, f"the download is from {RELEASE_0_8}"]
+
+
+def test_a_tab_that_continues_from_its_snapshot_keeps_its_undecided_goal_and_names_its_releases(
+    visit: Visit, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The Job's Pod has been deleted, so only the snapshot shows that its code was not run."""
+    use_later_version(monkeypatch)
+    monkeypatch.setattr("kubesim.site.browser.tab.REPLAYED_REVISIONS_MAX", 0)
+    kept = gzip.decompress((STORED / "0.8.0/report.kept.gz").read_bytes())
+    shared = pack_step(STORED / "0.8.0/class-11/report/exercise.yaml")
+    page = visit("exercise/report", kept, course="class-11", shared=shared)
+    assert f"This work is from {RELEASE_0_8}." in page.screen
+    assert [goal["undecided"] for goal in page.ask("do/exercise")["goals"]] == [True]
