@@ -14,6 +14,7 @@ from kubesim.cli.test.replay_test import replay_test
 from kubesim.testing import crd, simulate
 from kubesim.testing.conditions.over_time import PRESENT
 from kubesim.testing.operators.fault_search.failure_file import DIFFERENCE, REPLAY, FailureFile, read_failure
+from tests.stored import RELEASE_0_8, use_later_version
 from tests.testing.operators import mistakes
 from tests.testing.operators.sites import DEFINITION
 
@@ -51,7 +52,7 @@ def test_a_file_of_format_2_reproduces_its_failure(replay: Any) -> None:
     assert NOT_REACHED not in str(failed.value)
 
 
-@pytest.mark.parametrize(("release", "has_default_storage"), [("0.2.0", False), ("0.7.0", True)])
+@pytest.mark.parametrize(("release", "has_default_storage"), [("0.2.0", False), ("0.7.0", True), ("0.8.0", True)])
 def test_a_file_of_format_3_reproduces_its_failure_with_the_defaults_of_its_release(
     replay: Any, release: str, has_default_storage: bool
 ) -> None:
@@ -76,6 +77,14 @@ def test_a_replay_that_fails_for_another_reason_names_the_release_of_its_file(
     with pytest.raises(AssertionError, match=r"^retries-at-once retries without backoff"):
         replay(file, mistakes.RetriesAtOnce, runs=3)
     assert ("not the recorded failure. The file is from kubesim 0.7.0" in capsys.readouterr().out) == differs
+
+
+def test_a_replay_that_misses_the_bug_names_the_releases_in_the_origin_of_its_file(
+    replay: Any, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    use_later_version(monkeypatch)
+    replay(STORED.parent / "0.8.0" / "RetriesAtOnce.json", mistakes.RetriesLater, runs=3)
+    assert f"The file is from {RELEASE_0_8}." in capsys.readouterr().out
 
 
 def test_a_replay_that_misses_the_bug_searches_again(replay: Any) -> None:
