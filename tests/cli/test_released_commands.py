@@ -1,6 +1,6 @@
 """Released commands, options, verdicts and rule identifiers, which scripts rely on.
 
-commands.json has the commands and options in the manual of 0.7.0, and options of minikube that kubesim ignores.
+commands.json has the commands and options in the manual of 0.7.0 and 0.8.0, and ignored options of minikube.
 """
 
 import json
@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 
 import click
+import pytest
 
 from kubesim.cli.main import kubesim
 from kubesim.history.rule_catalog import all_rules
@@ -44,8 +45,9 @@ def test_the_released_commands_keep_all_of_their_options() -> None:
     assert {path: options for path, options in missing.items() if options} == {}
 
 
-def test_the_released_rule_identifiers_still_exist() -> None:
-    released = (STORED / "0.6.0/rules.txt").read_text().split()
+@pytest.mark.parametrize("release", ["0.6.0", "0.8.0"])
+def test_the_released_rule_identifiers_still_exist(release: str) -> None:
+    released = (STORED / release / "rules.txt").read_text().split()
     assert set(released) - {rule.id for rule in all_rules()} == set()
 
 
