@@ -5,24 +5,31 @@ Never regenerate them. Stored clusters are tested in tests/serve/daemon/test_sta
 
 import json
 import shutil
+import stat
+import sys
 from pathlib import Path
 
 import pytest
+import yaml
 
+from kubesim.cli.inspect.report import is_of_a_users_cluster
+from kubesim.compare.real_cluster.plan import why_not_replayable
 from kubesim.defaults import Defaults
 from kubesim.history.recording import read_recording
 from kubesim.history.recording.outages import OutageReader
+from kubesim.origin import Origin
 from kubesim.presentation.picture.entries import clock_of
 from kubesim.presentation.picture.overview import Picture
 from kubesim.presentation.stops.storyboard import stops_of
 from kubesim.scenario import load_scenario
 from kubesim.scenario.spec.defaults import settings_of
 from kubesim.site.browser.links import unpack
+from kubesim.testing.applications.installing.manifests import manifest_files
 from kubesim.testing.sweeps.results import read_results
 from kubesim.web import data_of
 from kubesim.web.rule_sources import rule_modules, rule_sources
 from tests.cli.conftest import Call
-from tests.stored import EARLIER_DOWNLOAD, STORED
+from tests.stored import EARLIER_DOWNLOAD, RELEASE_0_8, STORED, use_later_version
 
 RECORDING = str(STORED / "run.jsonl.gz")
 
@@ -134,7 +141,7 @@ def test_a_stored_recording_with_decisions_explains_a_crash_loop(call: Call) -> 
     assert "The backoff is reset after the container has run for 10 min." in text
 
 
-@pytest.mark.parametrize(("release", "is_strict"), [("0.2.0", False), ("0.7.0", True)])
+@pytest.mark.parametrize(("release", "is_strict"), [("0.2.0", False), ("0.7.0", True), ("0.8.0", True)])
 def test_a_stored_finding_still_shows_its_outage_with_the_defaults_of_its_release(
     call: Call, release: str, is_strict: bool
 ) -> None:
@@ -295,3 +302,120 @@ def test_a_stored_draft_of_an_experiment_passes_its_load_on_to_the_backend(call:
     assert (done.code, done.err) == (0, "")
     assert "At 12 requests a second, backend has 2 ready Pods." in done.out
     assert "✘ Failed requests" in done.out
+
+
+def copy_with_other_texts(name: str, parent: Path) -> Path:
+    """A copy of a stored scenario in which only `origin` identifies the command that wrote it."""
+    file = shutil.copytree(STORED / "0.8.0" / name, parent / name) / "scenario.yaml"
+    scenario = yaml.safe_load(file.read_bytes())
+    scenario["spec"] |= {"title": "Another title", "about": "Another text."}
+    file.write_text(json.dumps(scenario), "utf-8")
+    return file
+
+
+@pytest.mark.parametrize(
+    ("name", "command"),
+    [
+        ("lost-requests", "pytest"),
+        ("finding", "test app"),
+        ("imported", "import"),
+        ("saved", "scenarios save"),
+        ("shop", "new"),
+    ],
+)
+def test_a_stored_scenario_keeps_its_origin_after_its_texts_are_edited(name: str, command: str, tmp_path: Path) -> None:
+    origin = load_scenario(copy_with_other_texts(name, tmp_path)).scenario.spec.origin
+    assert origin.as_origin() == Origin(command, "0.8.0", "v1.37")
+
+
+def test_a_stored_finding_with_edited_texts_is_not_read_as_a_part_of_the_application(tmp_path: Path) -> None:
+    copy_with_other_texts("finding", tmp_path)
+    manifest = Path(shutil.copy(STORED / "0.8.0/finding/application.yaml", tmp_path))
+    assert manifest_files(tmp_path, "") == [manifest]
+
+
+def test_a_saved_scenario_keeps_its_result_its_metric_resolution_and_its_private_report(
+    call: Call, tmp_path: Path
+) -> None:
+    file = copy_with_other_texts("saved", tmp_path)
+    report, recording = tmp_path / "report.html", tmp_path / "run.jsonl"
+    done = call("run", str(file), "--no-ask", "--report", str(report), "--trace", str(recording))
+    assert (done.code, done.err) == (0, "")
+    assert "✔ Deployment web has 1 ready Pod" in done.out
+    assert "--metric-resolution=20s" in recording.read_text("utf-8")
+    assert sys.platform == "win32" or stat.S_IMODE(report.stat().st_mode) == 0o600
+
+
+def test_the_stored_recording_of_a_saved_scenario_with_another_title_is_of_a_users_cluster() -> None:
+    """The report of such a recording is private."""
+    assert is_of_a_users_cluster(list(read_recording(STORED / "0.8.0/saved.jsonl.gz")))
+
+
+def test_a_saved_scenario_whose_result_differs_names_its_releases(call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+    use_later_version(monkeypatch)
+    done = call("run", str(STORED / "0.8.0/saved"), "--no-ask", "--set", "steps.0.kubectl=get pods")
+    assert done.code == 1
+    assert f"The file is from {RELEASE_0_8}." in " ".join(done.out.split())
+
+
+def test_a_stored_import_keeps_the_error_of_its_failing_pod(call: Call) -> None:
+    """The copy has a placeholder for the missing Secret, so only the Pod's annotation keeps it from starting."""
+    done = call("what-if", "drain", "node-1", "--on", str(STORED / "0.8.0/imported"))
+    failing = " ".join(done.out.split()).partition("These Pods were not running before the change")[2]
+    assert done.code == 1
+    assert "default/unconfigured" in failing
+    assert 'CreateContainerConfigError: secret "settings" not found' in failing
+    assert "default/training" not in failing
+
+
+def test_a_stored_draft_can_be_replayed_and_stops_at_the_eviction_of_its_workload(call: Call) -> None:
+    file = STORED / "0.8.0/shop/scenario.yaml"
+    loaded = load_scenario(file)
+    assert (why_not_replayable(loaded), loaded.scenario.spec.replay.host_path_storage) == ("", True)
+    done = call("run", str(file), "--no-ask", "--strict")
+    assert (done.code, done.err) == (0, "")
+    assert "3 of 3 expectations met" in done.out
+
+
+def test_a_stored_recording_shows_one_call_for_each_request() -> None:
+    """It has the paths of only some calls. The results of all are in the `calls` of their requests."""
+    stops, omitted = stops_of(read_recording(STORED / "0.8.0/shop.jsonl.gz"))
+    assert not omitted
+    outage, recovery = (stop.frames[-1].state.flows for stop in stops if stop.figure == "request-path")
+    for (requests, calls), failure in ((outage, "timed out"), (recovery, "")):
+        assert (calls.title, len(requests.results)) == ("api → cache:6379", 20)
+        assert [result.failure for result in calls.results] == [failure] * 20
+
+
+def test_kept_recordings_keep_the_outage_and_the_answers_of_their_requests(call: Call) -> None:
+    kept = STORED / "0.8.0/comparison"
+    found = json.loads(call("compare", str(kept / "real"), str(kept / "simulated"), "-o", "json").out)
+    assert (found["status"], found["unchecked"]) == ("agrees", [])
+    assert [each["remark"] for each in found["expectations"][2:]] == [
+        "minikube: 43 until 1:19 (20%, HTTP 500); kubesim: 48 until 1:19 (24%, HTTP 500)",
+        "22% of 200 requests on minikube, 24% on kubesim",
+        "0 of 39 on minikube, 0 of 39 on kubesim",
+    ]
+
+
+def test_the_stored_recording_of_an_experiment_ends_with_its_measurements_and_settings() -> None:
+    last = data_of(read_recording(STORED / "0.8.0/reports.jsonl.gz"))["stops"][-1]
+    assert last["title"] == "Results"
+    assert {table["heading"]: table["rows"] for table in last["tables"]} == {
+        "Measurements": [{"title": "Ready Pods", "value": "2", "goal": "at least 2", "isMet": True}],
+        "Settings": [{"title": "Replicas", "value": "2"}],
+    }
+
+
+def test_the_stored_recording_of_a_run_without_a_verdict_ends_with_its_doubt() -> None:
+    last = stops_of(read_recording(STORED / "0.8.0/no-verdict.jsonl.gz"), draws=False)[0][-1].words
+    assert last.title == "No verdict"
+    assert "did not run the code in container report of Job default/report" in last.note
+
+
+def test_a_stored_sweep_does_not_count_a_run_without_a_verdict_as_a_solution(call: Call, tmp_path: Path) -> None:
+    stored = STORED / "0.8.0/reports.sweep.jsonl"
+    results = Path(shutil.copy(stored, tmp_path))
+    done = call("sweep", str(STORED / "0.8.0/reports"), "--resume", "--results", str(results))
+    assert (done.code, read_results(results)) == (2, read_results(stored))
+    assert "1 ✘ 1 2 ✔ 2 no verdict" in " ".join(done.out.split())
