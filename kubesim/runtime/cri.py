@@ -133,6 +133,7 @@ class CriError(Exception):
         super().__init__(f"rpc error: code = {code} desc = {description}")
         self.code = code
         self.description = description  # The message without gRPC's prefix, which the kubelet sometimes omits.
+        self.refusal = ""  # If a registry refused a pull: the `kind` of its `Refusal`. The real CRI has only the text.
 
 
 class Sandbox(msgspec.Struct):

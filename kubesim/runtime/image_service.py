@@ -79,7 +79,9 @@ class ImageService:
         try:
             pulled = await self.images.pull(image, credentials)
         except Refusal as refusal:
-            raise self.pull_error(image, refusal) from None
+            error = self.pull_error(image, refusal)
+            error.refusal = refusal.kind
+            raise error from None
         self._check()
         return pulled
 

@@ -11,6 +11,7 @@ and the reuse of an image after the password in its pull Secret has changed.
 
 import asyncio
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from kubesim.api.durations import go_duration
 from kubesim.api.image_names import (
@@ -48,6 +49,13 @@ class StartError(Exception):
         self.missing_secrets = missing_secrets  # The imagePullSecrets that a failed pull could not use.
 
 
+class PullFailure(NamedTuple):
+    """A failed pull: the container's waiting reason with its message, and the `refusal` of the `CriError`."""
+
+    message: str
+    refusal: str
+
+
 class ImageManager:
     """Pulls the images of one kubelet's Pods."""
 
@@ -67,7 +75,7 @@ class ImageManager:
         self._events = events
         self._secrets = secrets
         self._back_off = BackOff()
-        self._messages: dict[str, str] = {}  # The last pull error, by Pod and image.
+        self._failures: dict[str, PullFailure] = {}  # The last one, by Pod and image.
         at_once = 1 if node.serialize_image_pulls else node.max_parallel_image_pulls
         self._slots = asyncio.Semaphore(at_once) if at_once else None
 
@@ -127,12 +135,13 @@ class ImageManager:
             message = f'Back-off pulling image "{image}"'
             self._events.normal(pod, container.name, "BackOff", message)
             decision = self._back_off_decision(key, part, image, missing, is_present=is_present)
-            raise StartError("ImagePullBackOff", f"{message}: {self._messages[key]}", decision, retry_ns=wait_ns)
+            message += f": {self._failures[key].message}"
+            raise StartError("ImagePullBackOff", message, decision, retry_ns=wait_ns)
         if not pod.stored.namespace.startswith("kube-"):
             self._runtime.registries.note_request(image)
         trace_read(self._trace, pod, "image", image, "started", has_credentials=bool(credentials))
-        if key in self._messages:
-            decision = PULLING_AGAIN(part=part, image=image, error=self._messages[key], is_present=is_present)
+        if last := self._failures.get(key):
+            decision = PULLING_AGAIN(part=part, image=image, error=last.message, is_present=is_present)
             self._decisions.record(pod, decision)
         elif not (is_present or self._runtime.is_hollow):
             self._decisions.record(pod, PULLING(part=part, image=image))
@@ -144,8 +153,8 @@ class ImageManager:
             self._back_off.next(key, now_ns, now_ns)
             description = error.description if error.code == "Unknown" else str(error)
             reason, status_message = eval_cri_pull_error(image, description)
-            self._messages[key] = f"{reason}: {status_message}"
-            trace_read(self._trace, pod, "image", image, "failed", error=description)
+            self._failures[key] = PullFailure(f"{reason}: {status_message}", error.refusal)
+            trace_read(self._trace, pod, "image", image, "failed", error=description, refusal=error.refusal)
             message = f'Failed to pull image "{image}": {description}'
             if advice := self._runtime.registries.advice(image, is_on_node=is_present):
                 message += f". kubesim: {advice}"
@@ -171,7 +180,8 @@ class ImageManager:
         return rule(
             part=part,
             image=image,
-            error=self._messages[key],
+            error=self._failures[key].message,
+            refusal=self._failures[key].refusal,
             secrets=missing_secrets,
             is_present=is_present,
             delay=self._back_off.delay_seconds(key),
@@ -205,8 +215,8 @@ class ImageManager:
     def forget(self, pod: PodState) -> None:
         """Drops the backoff state of a deleted Pod."""
         self._back_off.forget(f"{pod.uid}/")
-        for key in [key for key in self._messages if key.startswith(f"{pod.uid}/")]:
-            del self._messages[key]
+        for key in [key for key in self._failures if key.startswith(f"{pod.uid}/")]:
+            del self._failures[key]
 
 
 def eval_cri_pull_error(image: str, description: str) -> tuple[str, str]:

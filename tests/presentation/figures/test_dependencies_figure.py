@@ -7,6 +7,7 @@ import pytest
 from kubesim.api.dependency_records import REFERENCED_OBJECTS
 from kubesim.presentation.figures.dependencies import DependenciesFigure
 from kubesim.presentation.stops.storyboard import stops_of
+from kubesim.runtime.registry import DOWN_KINDS
 from kubesim.scenario import find_scenario
 from kubesim.serve.dashboard.live_figures import FigureReader, LiveFigures
 from tests.presentation.stops.lessons import final_state, labels_of, lesson_rows, lesson_stops, rows_of
@@ -298,3 +299,13 @@ async def test_a_pull_needs_an_image_that_exists_and_a_node_with_power(cluster, 
     cluster.sim.faults.crash("node-1")
     await cluster.run_for(1)
     assert "pulling" not in describe(figures)
+
+
+@pytest.mark.parametrize("how", DOWN_KINDS)
+async def test_a_figure_that_is_opened_after_a_failed_pull_has_its_reason(cluster, how):
+    cluster.registries.down("docker.io", how)
+    await cluster.kubectl.run("run web --image=nginx:1.27")
+    await cluster.run_for(35)
+    figures = LiveFigures(cluster, lambda: None)
+    assert "broken (unreachable)" in describe(figures)
+    figures.stop()

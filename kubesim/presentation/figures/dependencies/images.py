@@ -1,33 +1,42 @@
 """Draws each container's image on its node, and the registry from which the kubelet pulls it."""
 
-import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import product
+from typing import Any, Literal
 
 from kubesim.api.image_names import DEFAULT_REGISTRY, normalised, repository_of, split_image
+from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.presentation.figures.cluster_state import node_of
 from kubesim.presentation.figures.dependencies.diagram import SOURCES, WAITING, Diagram
 from kubesim.presentation.figures.dependencies.pod_history import PodHistory
 from kubesim.presentation.figures.dependencies.references import containers_of, statuses_of
-from kubesim.presentation.figures.dependencies.views import IMAGES, Entry, Item, Limit, LinkState, Presence
+from kubesim.presentation.figures.dependencies.views import IMAGES, Entry, Item, Limit, Presence
 from kubesim.presentation.figures.figure import Message
+from kubesim.runtime.registry import DOWN_KINDS
+from kubesim.sim import DecisionRecord
 
 IMAGES_MAX = 4
 UNUSED_IMAGES_MAX = 2
 EXAMPLES = ("nginx", "redis", "postgres", "python")  # Docker Hub has them before any node has pulled one.
-# What the errors of the three runtimes have in common. They quote the image's name, so single words come last.
+NOT_FOUND = "not found"
+# By the kind of the registry's `Refusal`.
 REASONS = {
-    "dial tcp|Service Unavailable|Timeout exceeded|deadline exceeded": "unreachable",
-    "toomanyrequests|Too Many Requests": "toomanyrequests",
-    "not found|manifest unknown|name unknown": "not found",
-    "denied|[Uu]nauthorized|authoriz|authentic|credentials|password": "access denied",
+    "no-tag": NOT_FOUND,
+    "no-repository": NOT_FOUND,
+    "denied": "access denied",
+    "unauthorized": "access denied",
+    "limit": "toomanyrequests",
+    **dict.fromkeys(DOWN_KINDS, "unreachable"),
 }
 WITHOUT_PULL = {
     "kubelet.container.never-pull": "pull policy Never",
     "kubelet.container.invalid-image": "invalid name",
     "kubelet.container.inspect-failed": "runtime error",
 }
+
+# How far the kubelet is with a container's image. "blocked": it cannot try to pull it.
+type Stage = Literal["unknown", "blocked", "pulling", "failed", "done"]
 
 
 class Images:
@@ -51,7 +60,7 @@ class Images:
     def draw(self, diagram: Diagram) -> None:
         """Adds the images of the diagram's Pods."""
         uses = [(pod, container) for pod in diagram.pods for container in containers_of(pod.object)]
-        urgent = sorted(uses, key=lambda use: self._pull(*use)[0] != "broken")
+        urgent = sorted(uses, key=lambda use: _stage_of(*use) not in ("blocked", "failed"))
         names = list(dict.fromkeys(_image_of(container) for _, container in urgent))
         diagram.count_hidden(len(names) - IMAGES_MAX, "image")
         secrets = [(pod, each.target) for pod in diagram.pods for each in pod.needs(IMAGES)]
@@ -74,41 +83,54 @@ class Images:
             return Message(route, "request", "pull with password" if fields["has_credentials"] else "pull", image)
         if fields["result"] == "done":
             return Message(route, "response", _short_name(image), image)
-        return Message(route, "error", self._reason(image, fields["error"]), image)
+        return Message(route, "error", _reason_in(fields), image)
 
     def _add_use(self, diagram: Diagram, pod: PodHistory, container: Object) -> None:
+        """Adds the image on the Pod's node, and the links from the Pod through it to the registry."""
         image = _image_of(container)
         node = node_of(pod.object)
         copy = f"{node} {image}"
-        state, reason = self._pull(pod, container)
-        wait = pod.waits.get(("kubelet.container", container["name"]))
+        stage = _stage_of(pod, container)
+        wait = _wait_of(pod, container)
         known = self._images.get(image, {})
-        has_new_secret = wait and wait.values.get("secrets") and _has_secrets(diagram, pod)
-        if state == "broken" and has_new_secret and known.get("exists", True):
-            state, reason = WAITING
-        elif state == "pulling" and diagram.is_off(node):
-            state = "idle"
-            reason = ""
-        if wait and "image" in wait.values and state != "works":
-            is_stored = bool(wait.values.get("is_present"))
-        else:
-            is_stored = state == "works" or _is_listed(diagram.cluster.get(node) or {}, image)
+        is_stored = stage == "done" or _is_stored(diagram.cluster.get(node) or {}, image, wait)
+        is_private = known.get("is_private", False)
+        has_lock = is_stored and is_private and not diagram.focus.is_asking
         presence: Presence = "present" if is_stored else "missing"
-        is_locked = is_stored and known.get("is_private", False)
-        has_lock = is_locked and not diagram.focus.is_asking
         diagram.add(Item(copy, "image", f"in {node}", _short_name(image), "image", presence, is_locked=has_lock))
-        if reason in WITHOUT_PULL.values():
-            diagram.link(pod.key, copy, "broken", reason)
-            return
-        diagram.link(pod.key, copy, "works" if state == "works" else "idle")
-        if state == "idle" or (state == "works" and not known):
-            return  # No pull is recorded.
-        self._add_source(diagram, image)
-        if is_stored and state == "broken":
+        diagram.link(pod.key, copy, "works" if stage == "done" else "idle")
+        match stage:
+            case "blocked" if wait:
+                diagram.link(pod.key, copy, "broken", WITHOUT_PULL[wait.rule.id])
+            case "pulling" if not diagram.is_off(node):
+                self._add_source(diagram, image)
+                diagram.link(copy, image, "pulling", "pulling")
+            case "failed":
+                self._add_source(diagram, image)
+                self._link_failure(diagram, pod, container, copy, is_stored=is_stored)
+            case "done" if known:  # Otherwise no pull is recorded.
+                self._add_source(diagram, image)
+                if known["exists"]:
+                    diagram.link(copy, image, "works", "with password" if is_private else "")
+
+    def _link_failure(
+        self, diagram: Diagram, pod: PodHistory, container: Object, copy: str, *, is_stored: bool
+    ) -> None:
+        image = _image_of(container)
+        wait = _wait_of(pod, container)
+        values = wait.values if wait else {}
+        reads = pod.reads.get(("image", container.get("image", "")))
+        reason = _reason_in(reads.fields if reads else values)  # A live figure has no reads from before it was opened.
+        known = self._images.get(image, {})
+        is_pushed = reason == NOT_FOUND and known.get("exists", False)
+        has_new_secret = values.get("secrets") and _has_secrets(diagram, pod) and known.get("exists", True)
+        if is_pushed or has_new_secret:
+            diagram.link(copy, image, *WAITING)
+        elif is_stored:  # The node has the image, but this Pod may not use it without a pull.
             diagram.link(pod.key, copy, "broken")
-            diagram.link(pod.key, image, state, reason)
-        elif state != "works" or known["exists"]:
-            diagram.link(copy, image, state, reason or ("with password" if is_locked else ""))
+            diagram.link(pod.key, image, "broken", reason)
+        else:
+            diagram.link(copy, image, "broken", reason)
 
     def _add_unused(self, diagram: Diagram) -> None:
         """Adds images that stay on a node after their Pods have gone, if there is room."""
@@ -123,37 +145,6 @@ class Images:
                 diagram.add(Item(f"{node} {image}", "image", row, _short_name(image), "image"))
                 if sum(each.row.startswith("in registry") for each in diagram.items.values()) < IMAGES_MAX:
                     self._add_source(diagram, image)
-
-    def _pull(self, pod: PodHistory, container: Object) -> tuple[LinkState, str]:
-        image = _image_of(container)
-        wait = pod.waits.get(("kubelet.container", container["name"]))
-        rule = wait.rule.id if wait else ""
-        reads = pod.reads.get(("image", container.get("image", "")))
-        result = reads.result if reads else ""
-        status = statuses_of(pod.object).get(container["name"], {})
-        waiting = (status.get("state") or {}).get("waiting") or {}
-        if rule in WITHOUT_PULL:
-            return "broken", WITHOUT_PULL[rule]
-        if result == "done":
-            return "works", ""
-        if result == "started" or (not result and "pulling" in rule):
-            return "pulling", "pulling"
-        has_run = status.get("imageID") and pod.run_images.get(container["name"]) in (None, container.get("image"))
-        has_image = has_run or waiting.get("reason", "").startswith("CreateContainer")
-        has_failed = result == "failed" and not has_image  # The kubelet may have pulled it for another Pod since.
-        if has_failed or (wait and "image" in wait.values) or "Image" in waiting.get("reason", ""):
-            values = wait.values if wait else {}
-            error = reads.fields["error"] if reads else values.get("error", waiting.get("message", ""))
-            reason = self._reason(image, error)
-            is_pushed = reason == "not found" and self._images.get(image, {}).get("exists")
-            return WAITING if is_pushed else ("broken", reason)
-        return "works" if has_image else "idle", ""
-
-    def _reason(self, image: str, error: str) -> str:
-        reason = next((words for pattern, words in REASONS.items() if re.search(pattern, error)), "pull failed")
-        # Docker Hub denies access to a repository that does not exist.
-        is_public = not self._images.get(image, {}).get("is_private", True)
-        return "not found" if reason == "access denied" and is_public else reason
 
     def _add_source(self, diagram: Diagram, image: str) -> None:
         presence: Presence = "unrecorded"
@@ -181,6 +172,37 @@ class Images:
             diagram.add(Item(f"example {name}", "image", row, name, "image", "example"))
 
 
+def _stage_of(pod: PodHistory, container: Object) -> Stage:
+    """Uses the kubelet's decision and its last read. Without those, the container's status decides."""
+    wait = _wait_of(pod, container)
+    rule = wait.rule.id if wait else ""
+    reads = pod.reads.get(("image", container.get("image", "")))
+    result = reads.result if reads else ""
+    if rule in WITHOUT_PULL:
+        return "blocked"
+    if result == "done":
+        return "done"
+    if result == "started" or (not result and "pulling" in rule):
+        return "pulling"
+    status = statuses_of(pod.object).get(container["name"], {})
+    waiting = field(status, "state.waiting.reason") or ""
+    if (wait and "image" in wait.values) or "Image" in waiting:
+        return "failed"
+    has_run = status.get("imageID") and pod.run_images.get(container["name"]) in (None, container.get("image"))
+    if has_run or waiting.startswith("CreateContainer"):
+        return "done"  # Also after a failure: the kubelet may have pulled it for another Pod since.
+    return "failed" if result == "failed" else "unknown"
+
+
+def _wait_of(pod: PodHistory, container: Object) -> DecisionRecord | None:
+    return pod.waits.get(("kubelet.container", container["name"]))
+
+
+def _reason_in(failure: Mapping[str, Any]) -> str:
+    """Returns the label for the fields of a failed read, or for the values of the kubelet's decision."""
+    return REASONS.get(failure.get("refusal", ""), "pull failed")
+
+
 def _add_secret(diagram: Diagram, pod: PodHistory, key: str) -> None:
     presence = diagram.objects.presence(key)
     diagram.add_object(key, "secret", [Entry("credentials")] if presence == "present" else [])
@@ -200,6 +222,13 @@ def _image_of(container: Object) -> str:
 
 def _short_name(image: str) -> str:
     return image.rpartition("/")[2].removesuffix(":latest")
+
+
+def _is_stored(node: Object, image: str, wait: DecisionRecord | None) -> bool:
+    """Whether a node has an image. The kubelet's decision is more recent than the Node's status."""
+    if wait and "image" in wait.values:
+        return bool(wait.values.get("is_present"))
+    return _is_listed(node, image)
 
 
 def _is_listed(node: Object, image: str) -> bool:
