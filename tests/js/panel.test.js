@@ -254,17 +254,6 @@ test("an earlier Event is shown although an etcd restore has lowered the revisio
   }
 });
 
-test("a cause is found although an etcd restore repeats its revision", () => {
-  const changes = [1, 11].map((turn) => ({ ...created(POD, {}, turn), rev: 7 }));
-  const lines = [1, 11].flatMap((turn) => [
-    { turn, seconds: turn, revisions: [7] },
-    { turn: turn + 9, seconds: turn + 9, reasons: [7] },
-  ]);
-  const { run } = contextOf(POD, { changes, lines });
-  assert.equal(run.causeOf(run.lines[3])?.t, 11);
-  assert.equal(run.causeOf(run.lines[1])?.t, 1);
-});
-
 test("the URL of each component's panel opens it again", () => {
   for (const component of ["etcd", "clients"]) {
     const panel = { key: `component ${component}`, tab: "tables" };
@@ -295,38 +284,24 @@ test("an empty answer is not submitted", ({ mock }) => {
   assert.equal(onResult.mock.callCount(), 0);
 });
 
-test("a line is not a cause merely because it precedes a write that has no line", () => {
-  const causeWithOwner = (uid = "") => {
-    const pod = created(POD, { metadata: { ownerReferences: [{ uid }] } });
-    const changes = [pod, created("ReplicaSet default/web", { metadata: { uid: "web" } }, 2)];
-    const lines = [
-      { turn: 1, seconds: 1, revisions: [1] },
-      { turn: 3, seconds: 3, reasons: [2] },
-    ];
-    const { run } = contextOf(POD, { changes, lines });
-    return run.causeOf(run.lines[1])?.t;
-  };
-  assert.deepEqual(["web", "other"].map(causeWithOwner), [1, undefined]);
-});
-
 const crash = (node = "a") => ({ text: `crash ${node}`, style: "fault", nodes: [`Node ${node}`] });
-const KUBELET_LINE = { text: "restarted", objects: [POD], nodes: ["Node a"] };
 
-test("a node's fault is no cause for a Pod that was created later", () => {
-  const changes = [created(POD, {}, 2)];
-  const causeOfFaultAt = (turn = 0) => {
-    const lines = [
-      { ...crash(), turn, seconds: turn },
-      { ...KUBELET_LINE, turn: 4, seconds: 4 },
-    ];
-    const { run } = contextOf(POD, { changes, lines });
-    return run.causeOf(run.lines[1])?.t;
-  };
-  assert.deepEqual([3, 1].map(causeOfFaultAt), [3, undefined]);
+test("each object of a merged line has separate causes, up to a line that was dropped", () => {
+  const objects = ["Pod default/a", "Pod default/b"];
+  const lines = [
+    { turn: 2, text: "a", objects: ["ReplicaSet default/a"] },
+    { turn: 3, text: "b", objects: ["ReplicaSet default/b"], causedBy: [[1, 0]] },
+    { turn: 4, text: "created", objects, causedBy: [2, 3].map((turn) => [turn, 0]) },
+    { turn: 5, text: "bound", objects: objects.toReversed(), causedBy: [1, 0].map((place) => [4, place]) },
+  ];
+  const { run } = contextOf(POD, { lines, changes: [] });
+  const texts = objects.map((key) => run.causesOf(run.lines[3], key).map((/** @type {any} */ line) => line.text));
+  assert.deepEqual(texts.map(String), ["created,a", "created,b"]);
 });
 
 test("a cause that stands for several faults counts the others", async () => {
-  const lines = [crash("b"), { ...crash(), isLike: true }, { ...KUBELET_LINE, turn: 1 }];
+  const restart = { text: "restarted", turn: 3, objects: [POD], causedBy: [[2, 0]] };
+  const lines = [{ ...crash("b"), turn: 1 }, { ...crash(), turn: 2, isLike: true }, restart];
   const context = contextOf(POD, { lines, changes: [{ ...created(POD), initial: true }] });
   assert.match(await textOf(new HistoryTab(), context), /crash b, and 1 more/);
 });

@@ -76,8 +76,8 @@ class Narrator:
         self._obvious_causes = ObviousCauses()
         self._sim: Simulation | None = None
         self._origin_ns = self._now_ns = 0
-        self._memory = RecentChanges(remembered)
-        self._memory.flag_changes = flag_changes
+        self.changes = RecentChanges(remembered)
+        self.changes.flag_changes = flag_changes
         self._pods: dict[str, dict[str, Stored]] = {}  # Node -> key -> a user's Pod that a taint would evict.
         self._tainted: dict[int, Change] = {}  # By revision: the changes whose NoExecute taints are not narrated yet.
         self._overdue_ns: dict[str, int] = {}  # Node -> when its next heartbeat is overdue. Invariant: ascending.
@@ -90,7 +90,7 @@ class Narrator:
         """Switches to the clock of a running simulation, whose loop wakes the narrator when something is due."""
         self._sim = sim
         self.idle = sim.loop.idle
-        self._memory.flag_changes = sim.trace.flag_changes
+        self.changes.flag_changes = sim.trace.flag_changes
         self.looked_ns = last_monitor_run_ns(sim.trace)
         for due_ns in (*self._overdue_ns.values(), *([self._gathering.due_ns()] if self._gathering else ())):
             self._wake_at(max(due_ns, self.now_ns))
@@ -106,7 +106,7 @@ class Narrator:
 
     @property
     def _flags(self) -> ExtraConfig:
-        return flags_at(self._memory.flag_changes, self.now_ns)
+        return flags_at(self.changes.flag_changes, self.now_ns)
 
     def _wake_at(self, due_ns: int) -> None:
         if self._sim is not None:
@@ -173,7 +173,7 @@ class Narrator:
             return  # An initial object explains nothing, and there may be tens of thousands.
         if _is_leader_renewal(change):
             return  # It has no facts and causes nothing, and most writes of a quiet cluster are these.
-        interpretation = self._memory.ingest(change, origin)
+        interpretation = self.changes.ingest(change, origin)
         # The command and kubectl's output were just narrated and already show this change.
         is_echo = change.verb != "MODIFIED" and any(map(is_command, origin.causes))
         for fact in () if change.initial else interpretation.facts:
@@ -181,7 +181,7 @@ class Narrator:
                 if EVICTING.matches(fact):
                     self._tainted[change.revision] = change
                 is_first = not self._gathering
-                self._gathering.add(self._memory.event(fact, interpretation))
+                self._gathering.add(self.changes.event(fact, interpretation))
                 if is_first:
                     self._wake_at(self._gathering.due_ns())
 
@@ -250,7 +250,7 @@ class Narrator:
     def _heartbeat(self, beat: Heartbeat) -> None:
         """Resets the timer that fires when the node's next heartbeat is overdue."""
         node = beat.node
-        renewed_ns = self._memory.renewed_ns
+        renewed_ns = self.changes.renewed_ns
         self._overdue_ns.pop(node, None)
         self._writable.pop(RESTORED, None)
         if node in self._silent:
@@ -268,11 +268,11 @@ class Narrator:
     def _overdue(self, node: str) -> None:
         if not all(self._writable.values()):
             return
-        renewed_ns = self._memory.renewed_ns[node]
+        renewed_ns = self.changes.renewed_ns[node]
         if self.idle is not None and self.idle.continues_heartbeat(renewed_ns):
             return
         self._silent.add(node)
-        last_ns = self._memory.last_heartbeat_ns(node, self.now_ns) or renewed_ns
+        last_ns = self.changes.last_heartbeat_ns(node, self.now_ns) or renewed_ns
         self._emit_about_node(
             node, What.HEARTBEAT_MISSED, "warning", time=self._time_of(self._seconds(last_ns)).strip()
         )

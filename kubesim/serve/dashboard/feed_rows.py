@@ -14,6 +14,7 @@ from kubesim.history.narration.narrator import ELECTION_EVENTS, RESTORED, Narrat
 from kubesim.history.recording import RECORDED
 from kubesim.history.recording.moments import FAULT, Moment, Write
 from kubesim.history.stored_past import StoredHistory
+from kubesim.presentation.picture.cause_links import CauseLinker
 from kubesim.presentation.picture.view_model import EVENTS, Detail, ViewModel, in_order, position_of
 from kubesim.serve.control.watch import CAUSES_REMEMBERED
 from kubesim.serve.dashboard.feed_buffer import DETAILS_MAX, FeedBuffer
@@ -61,6 +62,7 @@ class RowBuilder:
             self._add_line, time_of=time_of, remembered=CAUSES_REMEMBERED, flag_changes=history.flag_changes
         )
         self.narrator.looked_ns = last_monitor_run_ns(cluster.sim.trace)
+        self._causes = CauseLinker(self.narrator.changes, CAUSES_REMEMBERED)
 
     def header(self) -> Object:
         """The fields of a page's initial data that describe the run."""
@@ -156,7 +158,7 @@ class RowBuilder:
         if line.seconds < self._start.seconds or self._is_about_boot(line):
             return
         dated = line.as_row() | {"date": date(self._start.epoch_unix_ns, line.seconds)}
-        self.buffer.add_line(self._model.line(dated))
+        self.buffer.add_line(self._causes.link(self._model.line(dated)))
         self._on_row()
 
     def _is_about_boot(self, line: Line) -> bool:

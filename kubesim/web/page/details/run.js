@@ -19,7 +19,7 @@ const SAME_TIME_SECONDS = 0.0005;
 const END_OF_TURN = 0.99; // After all stops of that turn.
 const ASIDE = new Set(["say", "ask", "met", "failed", "before"]);
 const BY_NUMBER = new Intl.Collator("en", { numeric: true }); // node-2 before node-10.
-const LINE = { seconds: 0, turn: 0, actor: "", because: "", objects: [], revisions: [], reasons: [], nodes: [] };
+const LINE = { seconds: 0, turn: 0, actor: "", because: "", objects: [], revisions: [], causedBy: [], nodes: [] };
 
 /** @typedef {{playhead: number, x: number, t: number}} Knot A comparison sets `x`. */
 /** @typedef {{position: number, step?: Step, beat: Beat}} Stop The whole part of `position` is a turn. */
@@ -28,14 +28,6 @@ const LINE = { seconds: 0, turn: 0, actor: "", because: "", objects: [], revisio
 function positionOf(beat) {
   const turn = Math.min(beat.last, Math.max(beat.first, beat.writes.at(-1)?.turn ?? 0));
   return turn + (beat.number + 1) / 2 ** 20;
-}
-
-/** Whether a change is to an object that a beat has written, or to its owner. @param {Change} change @param {Beat} beat */
-function follows(change, { writes }) {
-  const isChanged = (/** @type {{uid: string}} */ { uid }) => uid === change.object?.metadata?.uid;
-  return writes.some(
-    ({ key, object, old }) => key === change.key || (object ?? old)?.metadata?.ownerReferences?.some(isChanged),
-  );
 }
 
 /** Replaces the steps of each group with its main step, which takes over their writes. @param {Step[]} steps */
@@ -65,8 +57,7 @@ export const textOfMoment = ({ step, beat }) => step?.what ?? textOfLine(beat.li
 export class Run {
   /** @type {Beat[]} */ beats = [];
   /** @type {Knot[]} */ knots = [];
-  /** @type {Map<Change | number, Beat>} The beat that describes a change, or a revision that has none. */ beatOf =
-    new Map();
+  /** @type {Map<number, any>} */ #linesByTurn;
   /** @type {Map<string, Stop[]>} */ #stops = new Map();
   /** @type {Picture[] | undefined} */ #pictures;
   /** @type {number} */ #droppedUntil;
@@ -93,6 +84,7 @@ export class Run {
       ...this.changes.filter((each) => each.initial),
     ];
     const narrated = this.lines.filter((line) => !line.isStop);
+    this.#linesByTurn = new Map(narrated.map((line) => [line.turn, line]));
     this.history = new History(initial, [...later, ...narrated, ...(data.details ?? [])]);
     this.byRevision = Map.groupBy(later, (change) => change.rev);
     this.#groupLines();
@@ -158,20 +150,16 @@ export class Run {
       const ownTurn = Math.min(beat.line.turn, this.history.turnAt(beat.t + SAME_TIME_SECONDS) + 1);
       first = Math.max(first, Math.min(ownTurn, beat.writes[0]?.turn ?? ownTurn));
       beat.first = first;
-      for (const revision of revisions) this.beatOf.set(this.writeOf(revision, beat.t) ?? revision, beat);
     }
+    const described = new Set(this.beats.flatMap((beat) => beat.writes));
     const end = (this.history.rows.at(-1)?.turn ?? 0) + 1;
     for (const beat of this.beats) beat.last = Math.max(beat.first, (this.beats[beat.number + 1]?.first ?? end) - 1);
     for (const change of this.changes) {
-      change.beat = -1;
       if (change.initial) continue;
       const beat = this.#beatAt(change.turn);
       const isCommand = beat.line.style === "step" && change.by === "kubectl";
-      change.beat = beat.number;
       beat.changes.push(change);
-      if (this.beatOf.has(change)) continue;
-      this.beatOf.set(change, beat);
-      if (isCommand) beat.writes.push(change);
+      if (isCommand && !described.has(change)) beat.writes.push(change);
     }
   }
 
@@ -326,31 +314,16 @@ export class Run {
   }
 
   /**
-   * The beat that caused a line, if it is known. Missing heartbeats are traced to the fault on that node, and a
-   * kubelet's action to its previous action on the Pod.
-   * @param {any} line @returns {Beat | undefined}
+   * The lines that led to a line's change of the object `key`, the nearest first. Similar faults count as one.
+   * kubesim/presentation/picture/cause_links.py computes the links.
+   * @param {any} line @param {string} key @returns {any[]}
    */
-  causeOf(line) {
-    const reasons = [...line.reasons].map((revision) => {
-      const writes = this.byRevision.get(revision) ?? []; // Several after an etcd restore.
-      const write = writes.findLast((each) => each.beat <= line.beat) ?? writes[0];
-      const beat = this.beatOf.get(write ?? revision); // For a write without a line, it is merely the previous one.
-      return write && beat && !follows(write, beat) ? undefined : beat;
-    });
-    const known = reasons.filter((beat) => beat && beat.number < line.beat);
-    if (known.length || ["fault", "step"].includes(line.style)) return known.at(-1);
-    const last = (/** @type {(other: any) => boolean} */ isCause) =>
-      this.beats.findLast((beat) => beat.number < line.beat && beat.lines.some(isCause));
-    if (line.actor === "kubectl") return last((other) => other.style === "step");
-    if (line.nodes.length) {
-      const isFault = (/** @type {any} */ other) =>
-        ["fault", "warning"].includes(other.style) && !other.revisions.length;
-      const fault = last((other) => isFault(other) && [...other.nodes].some((node) => line.nodes.includes(node)));
-      const [key = ""] = line.objects;
-      const isLaterPod = fault && key.startsWith("Pod ") && !this.changeOf(key, fault.first)?.object;
-      return isLaterPod ? undefined : fault;
-    }
-    return line.actor.includes("kubelet") ? last((other) => other.objects.includes(line.objects[0])) : undefined;
+  causesOf(line, key) {
+    const [turn, place] = line.causedBy.at(line.objects.indexOf(key)) ?? [];
+    const cause = this.#linesByTurn.get(turn); // A busy cluster drops its oldest lines.
+    if (!cause) return [];
+    const shown = cause.objects.length ? cause : this.beats[cause.beat].line;
+    return [shown, ...this.causesOf(cause, cause.objects[place])];
   }
 
   /** The lines about an object. @param {string} key */

@@ -18,7 +18,6 @@
  * @property {string} name
  * @property {string} verb ADDED, MODIFIED or DELETED.
  * @property {number} rev
- * @property {number} beat
  * @property {boolean} [initial]
  * @property {string} [by] The writer.
  * @property {string} [component] The component in which the writer runs.

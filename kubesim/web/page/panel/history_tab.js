@@ -8,7 +8,6 @@ import { writtenFields } from "../details/objects.js";
 import { note, redraw } from "../details/widgets.js";
 import { make } from "../shared/dom.js";
 import { clock, span } from "../shared/words.js";
-import { Causes } from "./causes.js";
 import { hasHappened, lineButton } from "./narration_tab.js";
 import { podChanges, podDisruptions } from "./pod_disruptions.js";
 
@@ -32,9 +31,8 @@ export function threadOf(context, count) {
   const lines = [...run.lifeOf(key).filter(isPast), ...podDisruptions(run, key, picture.turn, isPast)];
   lines.sort((a, b) => a.number - b.number);
   const own = new Set(lines.slice(-count));
-  const causes = new Causes(run);
   const subjectOf = (/** @type {any} */ { objects }) => [key, ...pods.keys()].find((each) => objects.includes(each));
-  const found = [...own, ...[...own].flatMap((line) => causes.of(line, subjectOf(line) ?? key))];
+  const found = [...own, ...[...own].flatMap((line) => run.causesOf(line, subjectOf(line) ?? key))];
   const firstOfBeats = [...Map.groupBy(found, (line) => line.beat).values()].map(([first]) => first);
   const shown = firstOfBeats.sort((a, b) => a.beat - b.beat);
   const items = shown.flatMap((line, number) => {
