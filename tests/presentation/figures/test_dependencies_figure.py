@@ -119,6 +119,15 @@ def test_every_runtime_gives_the_same_reason_for_a_failed_pull(runtime, lesson, 
     assert problems_of(final_state(stops[number - 1]))[-1] == ("broken", reason)
 
 
+@pytest.mark.parametrize("lesson", ["image-pull-failure", "private-registry", "registry-rate-limit"])
+def test_a_recording_without_refusals_has_the_same_figures(lesson):
+    rows = lesson_rows(lesson, seed=1)
+    earlier = json.loads(json.dumps(rows).replace('"refusal":', '"unknown":'))
+    assert earlier != rows
+    expected, found = ([stop.frames for stop in stops_of(each)[0]] for each in (rows, earlier))
+    assert found == expected
+
+
 async def test_a_misspelt_config_map_is_a_broken_line_beside_the_one_that_exists(cluster):
     await cluster.kubectl.run("create configmap site-config --from-literal=a=b")
     await cluster.kubectl.run(run_with({"configMapRef": {"name": "siteconfig"}}))

@@ -7,6 +7,7 @@ from typing import Any, Literal
 from kubesim.api.image_names import DEFAULT_REGISTRY, normalised, repository_of, split_image
 from kubesim.api.meta import field
 from kubesim.api.stored import Object
+from kubesim.history.recording.unrecorded_refusals import refusal_in
 from kubesim.presentation.figures.cluster_state import node_of
 from kubesim.presentation.figures.dependencies.diagram import SOURCES, WAITING, Diagram
 from kubesim.presentation.figures.dependencies.pod_history import PodHistory
@@ -83,7 +84,7 @@ class Images:
             return Message(route, "request", "pull with password" if fields["has_credentials"] else "pull", image)
         if fields["result"] == "done":
             return Message(route, "response", _short_name(image), image)
-        return Message(route, "error", _reason_in(fields), image)
+        return Message(route, "error", self._reason_in(image, fields), image)
 
     def _add_use(self, diagram: Diagram, pod: PodHistory, container: Object) -> None:
         """Adds the image on the Pod's node, and the links from the Pod through it to the registry."""
@@ -118,9 +119,10 @@ class Images:
     ) -> None:
         image = _image_of(container)
         wait = _wait_of(pod, container)
-        values = wait.values if wait else {}
-        reads = pod.reads.get(("image", container.get("image", "")))
-        reason = _reason_in(reads.fields if reads else values)  # A live figure has no reads from before it was opened.
+        status = statuses_of(pod.object).get(container["name"], {})
+        values = wait.values if wait else {"error": field(status, "state.waiting.message") or ""}
+        reads = pod.reads.get(("image", container.get("image", "")))  # A live figure lacks those before it opened.
+        reason = self._reason_in(image, reads.fields if reads else values)
         known = self._images.get(image, {})
         is_pushed = reason == NOT_FOUND and known.get("exists", False)
         has_new_secret = values.get("secrets") and _has_secrets(diagram, pod) and known.get("exists", True)
@@ -131,6 +133,14 @@ class Images:
             diagram.link(pod.key, image, "broken", reason)
         else:
             diagram.link(copy, image, "broken", reason)
+
+    def _reason_in(self, image: str, failure: Mapping[str, Any]) -> str:
+        """Returns the label for the fields of a failed read, or for the values of the kubelet's decision."""
+        refusal = failure.get("refusal")
+        if refusal is None:
+            is_public = not self._images.get(image, {}).get("is_private", True)
+            refusal = refusal_in(failure.get("error", ""), is_public=is_public)
+        return REASONS.get(refusal, "pull failed")
 
     def _add_unused(self, diagram: Diagram) -> None:
         """Adds images that stay on a node after their Pods have gone, if there is room."""
@@ -196,11 +206,6 @@ def _stage_of(pod: PodHistory, container: Object) -> Stage:
 
 def _wait_of(pod: PodHistory, container: Object) -> DecisionRecord | None:
     return pod.waits.get(("kubelet.container", container["name"]))
-
-
-def _reason_in(failure: Mapping[str, Any]) -> str:
-    """Returns the label for the fields of a failed read, or for the values of the kubelet's decision."""
-    return REASONS.get(failure.get("refusal", ""), "pull failed")
 
 
 def _add_secret(diagram: Diagram, pod: PodHistory, key: str) -> None:
