@@ -299,11 +299,11 @@ test("each object of a merged line has separate causes, up to a line that was dr
   assert.deepEqual(texts.map(String), ["created,a", "created,b"]);
 });
 
-test("a cause that stands for several faults counts the others", async () => {
+test("a cause among several similar faults is named, and the others are counted", async () => {
   const restart = { text: "restarted", turn: 3, objects: [POD], causedBy: [[2, 0]] };
   const lines = [{ ...crash("b"), turn: 1 }, { ...crash(), turn: 2, isLike: true }, restart];
   const context = contextOf(POD, { lines, changes: [{ ...created(POD), initial: true }] });
-  assert.match(await textOf(new HistoryTab(), context), /crash b, and 1 more/);
+  assert.match(await textOf(new HistoryTab(), context), /crash a, and 1 more/);
 });
 
 const WEB = "Deployment default/web";

@@ -314,16 +314,14 @@ export class Run {
   }
 
   /**
-   * The lines that led to a line's change of the object `key`, the nearest first. Similar faults count as one.
+   * The lines that led to a line's change of the object `key`, the nearest first.
    * kubesim/presentation/picture/cause_links.py computes the links.
    * @param {any} line @param {string} key @returns {any[]}
    */
   causesOf(line, key) {
     const [turn, place] = line.causedBy.at(line.objects.indexOf(key)) ?? [];
     const cause = this.#linesByTurn.get(turn); // A busy cluster drops its oldest lines.
-    if (!cause) return [];
-    const shown = cause.objects.length ? cause : this.beats[cause.beat].line;
-    return [shown, ...this.causesOf(cause, cause.objects[place])];
+    return cause ? [cause, ...this.causesOf(cause, cause.objects[place])] : [];
   }
 
   /** The lines about an object. @param {string} key */
