@@ -21,7 +21,7 @@ requirements:
     - cryptography >=49
     - ftfy >=6.3
     - markdown-it-py >=4.4
-    - msgspec >=0.20
+    - msgspec >=0.22
     - prometheus_client >=0.22
     - pydantic >=2.12
     - pyyaml >=6.0.2

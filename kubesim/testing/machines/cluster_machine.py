@@ -16,7 +16,7 @@ from kubesim.api.meta import field
 from kubesim.api.stored import Object
 from kubesim.cluster import SimCluster
 from kubesim.kubectl.command import unknown
-from kubesim.private_names.hypothesis import allow_own_settings, functions_of_invariants, functions_of_steps
+from kubesim.private_names.hypothesis import functions_of_invariants, functions_of_steps
 from kubesim.private_names.hypothesis_search import machine_search
 from kubesim.sim import Faults, UnknownTargetError, many_runs
 from kubesim.testing.conditions.over_time import START_CLUSTER
@@ -67,7 +67,6 @@ class ClusterMachine(RuleBasedStateMachine):
         base = next(each for each in cls.__bases__ if issubclass(each, ClusterMachine))
         if base is not ClusterMachine:
             case.settings = base.TestCase.settings
-        allow_own_settings(cls)
 
         @wraps(search)
         def run_test(self: Any) -> None:

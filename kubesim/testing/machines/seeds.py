@@ -3,7 +3,6 @@
 Hypothesis starts a search with small examples. Here every choice comes from uniform random bytes instead.
 """
 
-from collections.abc import Callable
 from contextlib import suppress
 from contextvars import ContextVar
 from functools import wraps
@@ -16,7 +15,7 @@ from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.errors import Unsatisfiable
 from hypothesis.stateful import RuleBasedStateMachine
 
-from kubesim.private_names.hypothesis import as_given_test, wrap_integer_draws
+from kubesim.private_names.hypothesis import as_given_test
 from kubesim.private_names.hypothesis_search import machine_search
 from kubesim.testing.sweeps.runs import is_sweep_worker
 from kubesim.testing.test_run.errors import MistakeError, is_finding
@@ -83,26 +82,9 @@ def _shrink(machine: type[RuleBasedStateMachine], options: settings, kind: type[
         test()
 
 
-def _draw_integer(
-    draw: Callable[..., int], min_value: int | None = None, max_value: int | None = None, **_: object
-) -> int:
-    """From bytes, Hypothesis 6.150 draws all values of a range only if that starts at 0."""
-    if min_value is None or max_value is None:
-        return draw(min_value, max_value)
-    return min_value + draw(0, max_value - min_value)
-
-
 def _failure_of(machine: type[RuleBasedStateMachine], seed: int, options: settings) -> BaseException | None:
     """A run that Hypothesis discards is replaced with the next one of the same seed."""
     test = as_given_test(machine, options, has_full_length=True)
-    inner = test.hypothesis.inner_test
-
-    @wraps(inner)
-    def run(data: Any) -> None:
-        wrap_integer_draws(data, _draw_integer)
-        inner(data)
-
-    test.hypothesis.inner_test = run
     for attempt in range(ATTEMPTS_MAX):
         choices = shake_256(f"{seed} {attempt}".encode()).digest(RANDOM_BYTES)
         try:

@@ -64,7 +64,7 @@ def texts_of(schema: Object) -> SearchStrategy[str]:
         texts = st.from_regex(pattern, alphabet=PRINTABLE_ASCII | st.sampled_from(sorted(set(pattern))))
         try:
             texts.validate()
-        except InvalidArgument:  # Hypothesis 6.150 rejects an escape such as \t that is not in the alphabet.
+        except InvalidArgument:  # Hypothesis rejects an escape such as \t that is not in the alphabet.
             texts = st.from_regex(pattern)
         return texts.filter(lambda text: text.isprintable() and len(text) >= least and text == text[:most])
     if schema.get("format") in FORMAT_EXAMPLES:
