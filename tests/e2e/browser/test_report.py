@@ -103,6 +103,7 @@ def test_a_long_word_does_not_widen_the_page(browser: Any, tmp_path: Path) -> No
     fields = (
         f"title={word}",
         steps,
+        "traffic=[]",
         f"expect=[{{inTheEnd: {{get: pods}}, say: {word}}}]",
         f"cluster.nodes=[name: {name}]",
     )
