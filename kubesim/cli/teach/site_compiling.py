@@ -1,9 +1,11 @@
 """Runs in Pyodide: simulates a student's visit, and writes the bytecode of every imported module to /out."""
 
+import ast
 import json
-import py_compile
+import marshal
 import sys
 from importlib import import_module
+from importlib.util import MAGIC_NUMBER
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -11,6 +13,8 @@ from kubesim.cli.in_tab import attempt
 from kubesim.site.browser.journal import Start
 from kubesim.site.browser.tab import Tab
 
+# The header of a .pyc file that is not checked against its source, so its hash can be empty (PEP 552).
+UNCHECKED_HEADER = MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8)
 TYPED = """kubectl create deployment tried --image=nginx -o yaml | kubectl apply -f -; kubectl get all -o wide
 kubectl describe deployment tried; kubesim clock
 kubesim why; kubesim why tried --verbose; kubesim why http://tried
@@ -41,9 +45,22 @@ def compile_imported(out: Path) -> None:
     for module in list(sys.modules.values()):
         source = getattr(module, "__file__", None) or ""
         if source.endswith(".py") and Path(source).is_file():
-            level = 0 if "/kubesim/cli/" in source else 2
-            dateless = py_compile.PycInvalidationMode.UNCHECKED_HASH
-            py_compile.compile(source, f"{out}{source}c", doraise=True, optimize=level, invalidation_mode=dateless)
+            tree = ast.parse(Path(source).read_bytes())
+            if "/kubesim/" in source:
+                remove_function_annotations(tree)
+            code = compile(tree, source, "exec", optimize=0 if "/kubesim/cli/" in source else 2)
+            target = Path(f"{out}{source}c")
+            target.parent.mkdir(parents=True, exist_ok=True)
+            target.write_bytes(UNCHECKED_HEADER + marshal.dumps(code))
+
+
+def remove_function_annotations(tree: ast.Module) -> None:
+    """Their bytecode would never run. The annotations of classes stay, because they define fields."""
+    for node in ast.walk(tree):
+        if isinstance(node, ast.arg):
+            node.annotation = None
+        elif isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+            node.returns = None
 
 
 if __name__ == "__main__":
