@@ -5,7 +5,7 @@ to everything that changed since its last sync, so a write has many causes, and 
 relevant one. `EXPLAINS` and `FOLLOWS` list which facts explain which.
 
 `Interpreter` applies these rules and needs access to earlier changes. The narrator's `RecentChanges` caches them as
-they arrive, and `why.past.History` looks them up on demand, so the narration and `kubesim why` report the same causes.
+they arrive, and `why.History` looks them up on demand, so the narration and `kubesim why` report the same causes.
 """
 
 from abc import ABC, abstractmethod

@@ -144,7 +144,7 @@ def test_a_resource_that_is_not_served_is_not_found_with_any_method() -> None:
     ("function", "message"),
     [
         ("apiserver.http.api.with_body", "internal error while handling POST /api/v1/namespaces/default/configmaps, "),
-        ("testing.fault_search.play.final_state_of", "internal error, "),
+        ("testing.operators.fault_search.play.final_state_of", "internal error, "),
     ],
 )
 def test_an_internal_error_ends_the_search(monkeypatch: pytest.MonkeyPatch, function: str, message: str) -> None:
