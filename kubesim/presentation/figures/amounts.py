@@ -22,6 +22,9 @@ def format_amount(thousandths: int, resource: str) -> str:
 
 def format_range(low: int, high: int, resource: str) -> str:
     """`2 to 4 CPUs`, `512 MiB to 2 GiB`, or one amount if both read the same."""
-    start, end = format_amount(low, resource), format_amount(high, resource)
+    start = format_amount(low, resource)
+    end = format_amount(high, resource)
+    if start == end:
+        return end
     number, unit = start.split()
-    return end if start == end else f"{number if unit in end else start} to {end}"
+    return f"{number} to {end}" if unit in end else f"{start} to {end}"
