@@ -27,13 +27,22 @@ class Source(NamedTuple):
 def source(name: str) -> Source:
     lines = list(checked_lines(GOLDEN / f"{name}.jsonl.gz"))
     run = run_of(lines, name)
-    told = {(moment.time, moment.entry.change["reason"]): moment for moment in run.outcome.moments if is_sure(moment)}
-    events = [
-        (number, told[line["t"], line["object"]["reason"]])
+    told = {
+        (moment.time, moment.entry.change["reason"], stem(moment.name)): moment
+        for moment in run.outcome.moments
+        if is_sure(moment)
+    }
+    keys = {
+        number: (line["t"], line["object"]["reason"], stem(line["object"]["involvedObject"]["name"]))
         for number, line in enumerate(lines)
-        if line.get("kind") == "Event" and (line["t"], line["object"]["reason"]) in told
-    ]
-    return Source(lines, run, events)
+        if line.get("kind") == "Event"
+    }
+    return Source(lines, run, [(number, told[key]) for number, key in keys.items() if key in told])
+
+
+def stem(name: str) -> str:
+    """`web` for `web-5fc9f4bf66-547s5` and `Pod/web-<rs1>-<p2>`. Events of several objects can have the same time."""
+    return name.rpartition("/")[2].partition("-")[0]
 
 
 def is_sure(moment: Moment) -> bool:
