@@ -14,7 +14,7 @@ EXTRAS = {
     "mcp": ("mcp>=2.3,<3",),
     "mqtt": ("aiomqtt>=2.5,<3",),
     "python": ("pydantic-monty>=1.7",),
-    "testing": ("hypothesis>=6.179", "pytest>=9", "time-machine>=3"),
+    "testing": ("hypothesis>=6.187", "pytest>=9", "time-machine>=3"),
     "tui": ("textual>=8.2",),
 }
 UV_CACHE_DIRECTORIES = ("archive-v", "builds-v", "environments-v")  # Where uv keeps temporary environments.

@@ -46,11 +46,11 @@ def _record_chosen_settings() -> None:
 
 def _skip_constants_of_kubesim() -> None:
     """Hypothesis parses the modules outside site-packages for constants to draw: seconds for an editable kubesim."""
-    from hypothesis.internal.conjecture import providers
+    from hypothesis.internal import constants_ast
 
-    is_local = providers.is_local_module_file  # type: ignore[attr-defined]
+    is_local = constants_ast._is_local_file
 
     def is_users(*arguments: Any, **named: Any) -> Any:
         return not any(str(each).startswith(PACKAGE) for each in arguments) and is_local(*arguments, **named)
 
-    providers.is_local_module_file = is_users  # type: ignore[assignment, attr-defined]
+    constants_ast._is_local_file = is_users  # type: ignore[assignment]

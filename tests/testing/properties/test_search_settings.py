@@ -7,6 +7,7 @@ import pytest
 from hypothesis import Phase, settings
 from hypothesis._settings import local_settings
 
+from kubesim import phrases
 from kubesim.private_names.hypothesis_plugin import install, is_chosen
 from kubesim.testing.properties.search_settings import settings_for_clusters, with_default_runs
 
@@ -43,26 +44,32 @@ def test_a_chosen_setting_wins_even_if_it_equals_the_default_of_hypothesis(own, 
 
 
 CONSTANTS = """
-import kubesim.defaults, kubesim.phrases, mine
-from hypothesis import given, strategies as st
-from hypothesis.internal.conjecture import providers
+import ast, kubesim.defaults, kubesim.phrases, mine
+from hypothesis import given, seed, settings, strategies as st
 
-parse = providers.constants_from_module
-providers.constants_from_module = lambda module: print(module.__name__) or parse(module)
-given(st.text())(lambda _: None)()
+parse = ast.parse
+ast.parse = lambda source, *rest, **named: print(source) or parse(source, *rest, **named)
+
+@{examples}
+@given(st.lists(st.text(), min_size=5))
+def test(_): ...
+
+test()
 """
 
 
-def test_hypothesis_parses_the_users_modules_for_constants_but_not_those_of_kubesim(tmp_path_factory):
+@pytest.mark.parametrize("examples", ["seed(1)", "settings(derandomize=True)"])
+def test_hypothesis_parses_the_users_modules_for_constants_but_not_those_of_kubesim(tmp_path_factory, examples):
     directory = tmp_path_factory.mktemp("project")
-    (directory / "mine.py").write_text("NAME = 'web'")
-    parsed = subprocess.check_output([sys.executable, "-c", CONSTANTS], cwd=directory, text=True).split()
-    assert "mine" in parsed
-    assert [name for name in parsed if name.startswith("kubesim")] == []
+    (directory / "mine.py").write_text("NAME = 'the name of my application'")
+    (directory / "main.py").write_text(CONSTANTS.format(examples=examples))
+    parsed = subprocess.check_output([sys.executable, "main.py"], cwd=directory, text=True)
+    assert "the name of my application" in parsed
+    assert phrases.__doc__[:30] not in parsed
 
 
 def test_a_changed_hypothesis_can_still_be_imported(monkeypatch):
     monkeypatch.setattr(settings, "__init__", settings.__init__)  # `install` wraps it again.
-    monkeypatch.delattr("hypothesis.internal.conjecture.providers.is_local_module_file")
+    monkeypatch.delattr("hypothesis.internal.constants_ast._is_local_file")
     install()
     assert is_chosen(settings(max_examples=100), "max_examples")
