@@ -99,7 +99,7 @@ def sweep(
     \b
     Example:
       kubesim sweep node-failure --seeds 1000
-      kubesim sweep node-failure --vary cluster.nodes=3,5,9 --plot times.svg
+      kubesim sweep node-failure --vary nodes=3,5,9 --plot times.svg
       kubesim sweep failure-timers --vary toleration=30,45,60 --seeds 4
       kubesim sweep tests/test_website.py::test_website --seeds 200 --resume
     """
