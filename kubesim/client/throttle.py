@@ -30,6 +30,11 @@ class RateLimit(NamedTuple):
 
 
 CONTROLLER_RATE_LIMIT = RateLimit(qps=20, burst=30)
+# By service account. Upstream: cmd/kube-controller-manager/app/core.go.
+HIGHER_RATE_LIMITS = {
+    "generic-garbage-collector": RateLimit(qps=40, burst=30),  # It reads each object before it deletes it.
+    "namespace-controller": RateLimit(qps=400, burst=3000),  # It sends requests for every resource, even if unused.
+}
 SCHEDULER_RATE_LIMIT = RateLimit(qps=50, burst=100)
 # Called before a request of the current task waits for a rate limit, with that limit and the seconds to wait.
 ON_THROTTLED: ContextVar[Callable[[RateLimit, float], None] | None] = ContextVar("kubesim_throttled", default=None)

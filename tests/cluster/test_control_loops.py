@@ -6,9 +6,10 @@ from contextlib import suppress
 import pytest
 
 from kubesim.api.errors import ConflictError
-from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, EVENTS, POD_DISRUPTION_BUDGETS, PODS
+from kubesim.api.resources import CONFIG_MAPS, DEPLOYMENTS, EVENTS, NAMESPACES, POD_DISRUPTION_BUDGETS, PODS
 from kubesim.client.informer import Informers
 from kubesim.cluster import SimCluster
+from kubesim.controllers.namespace import SETTLE_SECONDS
 from kubesim.history.narration.formats import date
 from kubesim.sim import LivelockError, PollingError, run
 
@@ -198,6 +199,29 @@ async def test_the_real_rate_limits_apply_unless_they_are_turned_off(options, af
         await cluster.apply(workload("ReplicationController", replicas=100))
         await cluster.run_for(1.01)
         assert len(await pods_of(cluster)) == after_a_second
+
+
+async def test_the_namespace_controller_removes_20_empty_namespaces_at_once():
+    """Each needs a deletion and a list of every resource, which would take seconds at 20 requests per second."""
+    async with SimCluster(nodes=1) as cluster:
+        names = {f"team-{number}" for number in range(20)}
+        for name in sorted(names):
+            await cluster.client.create(NAMESPACES, {"metadata": {"name": name}})
+            await cluster.client.delete(NAMESPACES, name)
+        await cluster.run_for(SETTLE_SECONDS + 0.1)
+        assert not names & {each.name for each in (await cluster.client.list(NAMESPACES)).items}
+
+
+async def test_the_garbage_collector_deletes_20_objects_a_second():
+    """100 Pods need 200 requests, of which 30 are sent at once."""
+    async with SimCluster(nodes=0) as cluster:
+        await cluster.apply(workload("ReplicationController", replicas=100))
+        await cluster.run_for(10)
+        await cluster.kubectl("delete replicationcontrollers --all --wait=false")
+        await cluster.run_for(4)
+        assert await pods_of(cluster)
+        await cluster.run_for(1)
+        assert not await pods_of(cluster)
 
 
 async def test_the_rate_limited_scheduler_binds_100_pods_at_once_and_then_50_a_second():

@@ -117,7 +117,7 @@ class ClusterSpec(Model):
     )
     rate_limits: bool = Field(
         default=DEFAULTS.rate_limits,
-        description="Apply the real client-side rate limits: 20 requests a second (burst 30) for each controller, "
+        description="Apply the real client-side rate limits: 20 requests a second (burst 30) for most controllers, "
         "50 (burst 100) for the scheduler.",
     )
     extra_config: dict[str, str | bool | int | float] = Field(
