@@ -7,7 +7,6 @@ import pytest
 from hypothesis import Phase, settings
 from hypothesis._settings import local_settings
 
-from kubesim import phrases
 from kubesim.private_names.hypothesis_plugin import install, is_chosen
 from kubesim.testing.properties.search_settings import settings_for_clusters, with_default_runs
 
@@ -44,28 +43,31 @@ def test_a_chosen_setting_wins_even_if_it_equals_the_default_of_hypothesis(own, 
 
 
 CONSTANTS = """
-import ast, kubesim.defaults, kubesim.phrases, mine
+import ast, sys, kubesim.defaults, kubesim.phrases, mine
+from pathlib import Path
 from hypothesis import given, seed, settings, strategies as st
 
-parse = ast.parse
-ast.parse = lambda source, *rest, **named: print(source) or parse(source, *rest, **named)
+parse, sources = ast.parse, []
+ast.parse = lambda source, *rest, **named: sources.append(source) or parse(source, *rest, **named)
 
 @{examples}
 @given(st.lists(st.text(), min_size=5))
 def test(_): ...
 
 test()
+for name, module in list(sys.modules.items()):
+    if name.startswith(("kubesim", "mine")) and Path(module.__file__).read_bytes() in sources:
+        print(name)
 """
 
 
 @pytest.mark.parametrize("examples", ["seed(1)", "settings(derandomize=True)"])
 def test_hypothesis_parses_the_users_modules_for_constants_but_not_those_of_kubesim(tmp_path_factory, examples):
     directory = tmp_path_factory.mktemp("project")
-    (directory / "mine.py").write_text("NAME = 'the name of my application'")
+    (directory / "mine.py").write_text("NAME = 'web'")
     (directory / "main.py").write_text(CONSTANTS.format(examples=examples))
-    parsed = subprocess.check_output([sys.executable, "main.py"], cwd=directory, text=True)
-    assert "the name of my application" in parsed
-    assert phrases.__doc__[:30] not in parsed
+    parsed = subprocess.check_output([sys.executable, "main.py"], cwd=directory, text=True).split()
+    assert parsed == ["mine"]
 
 
 def test_a_changed_hypothesis_can_still_be_imported(monkeypatch):
